@@ -17,7 +17,6 @@ import { join } from "node:path";
 import { parseJsonFields } from "../../base/json/lenient.ts";
 import type { RecipeLease } from "../../client/call/cluster-link.ts";
 import { privateFileMode } from "../../storage/disk/files.ts";
-import { onCleanExit } from "./clean-exit.ts";
 import { hasEnded } from "./proof.ts";
 import { pidStateOf, scopeOf } from "./system.ts";
 
@@ -151,4 +150,23 @@ function parseFile(text: string): EndedProcess {
 async function isOld(file: string): Promise<boolean> {
   const stats = await stat(file).catch(() => null);
   return stats !== null && Date.now() - stats.mtimeMs > foreignMsMax;
+}
+
+const exitCallbacks = new Set<() => void>();
+
+/**
+ * Calls `callback` if the process exits with code 0, after the listeners that `onProcessEnd` adds. Returns the function
+ * that removes it. All callers share one listener, which exists only while it is needed.
+ */
+function onCleanExit(callback: () => void): () => void {
+  if (exitCallbacks.size === 0) process.on("exit", onExit);
+  exitCallbacks.add(callback);
+  return () => {
+    if (exitCallbacks.delete(callback) && exitCallbacks.size === 0) process.off("exit", onExit);
+  };
+}
+
+function onExit(code: number): void {
+  // An earlier listener may have changed the code.
+  if (Number(process.exitCode ?? code) === 0) for (const callback of exitCallbacks) callback();
 }

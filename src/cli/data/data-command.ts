@@ -3,12 +3,16 @@
  * `balsa get|put|increment|del|keys|txn|compact|status|health`: data goes to stdout, everything else to stderr.
  */
 
+import { existsSync, statSync } from "node:fs";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
+import { shellWord } from "../../base/errors/shell-word.ts";
 import { parseJsonText } from "../../base/json/parse.ts";
 import { decodeText } from "../../base/text/decode.ts";
+import type { Item, KeyHead } from "../../client/api/item.ts";
 import type { Condition } from "../../client/api/put.ts";
 import { type BalsaClient, type DeleteResult } from "../../client/balsa-client.ts";
 import type { KeyRange, ReadOptions } from "../../client/call/range.ts";
+import { TextSearch } from "../../client/inspect/search.ts";
 import { isStdin } from "../args/file-name.ts";
 import { type Flags, UsageError } from "../args/resolve.ts";
 import { adviceOnKey, adviceOnPattern } from "../io/advice.ts";
@@ -32,8 +36,6 @@ import type { ProgressText } from "../io/progress.ts";
 import { runHealth, runStatus } from "../status/status-command.ts";
 import { adviceOnJson, requireJson } from "./json-value.ts";
 import { RowPrinter, readRows } from "./list-folders.ts";
-import { valueToPut } from "./put-value.ts";
-import { searchKeys } from "./search-keys.ts";
 
 export type DataCommandName = "get" | "put" | "increment" | "del" | "keys" | "txn" | "compact" | "status" | "health";
 
@@ -246,4 +248,48 @@ function textOf(bytes: Uint8Array): string {
   throw new UsageError(
     `the transaction on stdin is not UTF-8: ${decoded.why}; other bytes go into JSON as base64, under keyBase64 and so on`,
   );
+}
+
+/**
+ * Reads the value of `balsa put` from its argument or from stdin.
+ *
+ * Throws a UsageError for empty stdin, as after a failed pipe, and for `@file`, which names a file in curl and Consul.
+ */
+async function valueToPut(argument: string | undefined, progress: ProgressText): Promise<string | Uint8Array> {
+  if (argument === undefined || argument === "-") {
+    const value = await readStdin("the value", progress);
+    if (value.length === 0) throw new UsageError('stdin is empty; to store an empty value: balsa put <key> ""');
+    return value;
+  }
+  const file = argument.slice(1);
+  if (!argument.startsWith("@") || !existsSync(file) || statSync(file).isDirectory()) return argument;
+  throw new UsageError(
+    `${JSON.stringify(argument)} names a file; to store its content: balsa put <key> < ${shellWord(file)}; to store the text itself, pass it on stdin`,
+  );
+}
+
+interface SearchOptions {
+  readonly text: string;
+  /** The most matches. */
+  readonly limit: number | undefined;
+  /** Whether the matches keep their values. */
+  readonly values: boolean;
+  /** Called for each key, with the number of keys so far. */
+  readonly onSearched: (count: number) => void;
+}
+
+/** `balsa keys --contains`: filters an ordinary listing, and keeps no item. */
+async function* searchKeys(
+  items: AsyncIterable<Item>,
+  { text, limit, values, onSearched }: SearchOptions,
+): AsyncGenerator<KeyHead | Item, void, void> {
+  const search = new TextSearch(text);
+  let [searched, found] = [0, 0];
+  for await (const item of items) {
+    onSearched(++searched);
+    if (!search.matches(item)) continue;
+    const { key, createRevision, modRevision, version, lease, expires } = item;
+    yield values ? item : { key, createRevision, modRevision, version, lease, ...(expires && { expires }) };
+    if (++found === limit) return;
+  }
 }

@@ -6,20 +6,24 @@
 import { bytesOf } from "../../base/bytes.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { nearest } from "../../base/errors/nearest.ts";
+import { parseJsonText } from "../../base/json/parse.ts";
+import { hasInexactInteger } from "../../base/json/scan.ts";
+import { decodeText } from "../../base/text/decode.ts";
 import type { BalsaClient } from "../../client/balsa-client.ts";
 import { loadItem } from "../../client/inspect/item.ts";
 import { loadQueue, retryAll } from "../../client/inspect/queues.ts";
 import { loadNamed, type Named, namedOf, nameRoots, type Reader } from "../../client/inspect/scan.ts";
 import type { Queue } from "../../client/recipes/queue/queue-types.ts";
 import type { ClearedState } from "../../client/recipes/queue/removal.ts";
+import { isStdin } from "../args/file-name.ts";
 import { type Flags, UsageError } from "../args/resolve.ts";
 import { confirmAtPrompt } from "../io/confirm.ts";
-import { numberFlag, outputOf, printNotice, textFlag, withClient } from "../io/open-client.ts";
+import { numberFlag, outputOf, printNotice, readStdin, textFlag, withClient } from "../io/open-client.ts";
 import { printDone, printResult } from "../io/print.ts";
 import type { ProgressText } from "../io/progress.ts";
+import { escapeLine } from "../io/terminal.ts";
 import { listBatches, listQueues, printItemList, printRepeatList } from "./queue-listing.ts";
 import { printItem, printQueue } from "./queue-print.ts";
-import { readItemValue } from "./queue-value.ts";
 
 export type QueueCommandName =
   | "ls"
@@ -299,4 +303,31 @@ function printCount({ named, flags }: Target, verb: Verb, count: number): void {
     "queue",
     verb,
   ]);
+}
+
+/**
+ * Reads the value of `balsa queue add` from its argument or from stdin.
+ *
+ * Throws a UsageError unless a worker would get the value as it was written.
+ */
+async function readItemValue(argument: string | undefined, progress: ProgressText): Promise<unknown> {
+  const text = argument === undefined || isStdin(argument) ? await textOfStdin(progress) : argument;
+  if (text.trim() === "") throw new UsageError("the value is empty, and has to be JSON, such as {}");
+  const parsed = parseJsonText(text);
+  if (parsed.kind === "fault") throw new UsageError(`the value is not JSON: ${escapeLine(parsed.why)}`);
+  for (const [, number] of text.matchAll(/"[^"\\]*(?:\\.[^"\\]*)*"|(\d[\d.eE+-]*)/g)) {
+    if (number !== undefined && !isKept(number))
+      throw new UsageError(`the number ${number.slice(0, 40)} is too large for JavaScript; write it in double quotes`);
+  }
+  return parsed.value;
+}
+
+function isKept(number: string): boolean {
+  return Number.isFinite(Number(number)) && !hasInexactInteger(number);
+}
+
+async function textOfStdin(progress: ProgressText): Promise<string> {
+  const decoded = decodeText(await readStdin("the value", progress));
+  if (decoded.kind === "text") return decoded.text;
+  throw new UsageError(`the value on stdin is not UTF-8: ${decoded.why}`);
 }

@@ -6,9 +6,9 @@
  * So it stages its changes only after it has read everything. A large command yields periodically (`Steps`).
  */
 
-import type { Condition, KeyValuePair, Operation } from "../command.ts";
+import type { Condition, DueKey, KeyValuePair, Operation } from "../command.ts";
 import { decodeCount, encodeCount } from "../count.ts";
-import { linesClusterVersion, operationsMax } from "../limits.ts";
+import { linesClusterVersion, operationsMax, pageBytesMax, pageKeysMax } from "../limits.ts";
 import type { MetadataChange } from "../metadata.ts";
 import { draftTake } from "../queue/draft.ts";
 import { withQueueChanges } from "../queue/transaction-steps.ts";
@@ -18,7 +18,7 @@ import { attachmentScan, currentScan, type KeyRange } from "../rows/keys.ts";
 import type { KnownSpans } from "../rows/known-spans.ts";
 import type { LeaseId } from "../rows/lease-id.ts";
 import type { ValueRecord } from "../rows/record.ts";
-import type { Order, Scan } from "../rows/row.ts";
+import type { Order, Row, Scan } from "../rows/row.ts";
 import type { Steps } from "../rows/steps.ts";
 import { changesKeyTwice, isEmptyRange, type Transaction } from "../transaction.ts";
 import { ownerOfNewLeases } from "./authorize.ts";
@@ -31,11 +31,9 @@ import {
   shouldYield,
   unchanged,
 } from "./execution.ts";
-import { expireKeys } from "./key-expiry.ts";
 import { prepareLeaseEnd, prepareLeaseEnds } from "./lease-end.ts";
-import { rowsOfPage } from "./page-deletion.ts";
 import { measureLeasedKey } from "./staged-batch.ts";
-import { draftTransaction, type TransactionDraft } from "./transaction-run.ts";
+import { draftTransaction, forEachRecord, type TransactionDraft } from "./transaction-run.ts";
 
 const noCondition: Condition = { kind: "none" };
 
@@ -374,4 +372,46 @@ function holds(condition: Condition, current: Pick<ValueRecord, "modRevision"> |
 
 function conditionFailed(current: Pick<ValueRecord, "modRevision"> | undefined): ExecutionOutcome {
   return { result: { kind: "conditionFailed", modRevision: current?.modRevision ?? 0 }, changed: false };
+}
+
+/**
+ * Deletes keys whose `expiresAt` has passed. The leader has read its clock; the command only carries the reading.
+ *
+ * Skips a key that was deleted since the leader saw it, or got a later expiry or none. So a late or repeated command
+ * does no harm. A write that leaves the key due does not spare it: a busy counter would never expire.
+ */
+function* expireKeys(
+  { batch, itemsPerStep, revision, time }: Execution,
+  { wallTime, keys }: { readonly wallTime: number; readonly keys: readonly DueKey[] },
+): Steps<ExecutionOutcome> {
+  let deleted = 0;
+  for (const [at, { key, modRevision }] of keys.entries()) {
+    if (batch.ahead.flushIfFull() || shouldYield(at, itemsPerStep)) yield null;
+    const record = batch.present(key);
+    if (record?.expiresAt === undefined || record.expiresAt > wallTime || record.createRevision > modRevision) continue;
+    batch.delete(key, record.row, { revision, ordinal: deleted++ }, time);
+  }
+  return { result: { kind: "deleted", deleted }, changed: deleted > 0 };
+}
+
+/**
+ * The current rows that the deletion of a page removes: those of a short range, except for its keys that have changed
+ * after a given revision. Null if the range is too large for a page.
+ */
+function* rowsOfPage(
+  { batch, itemsPerStep }: Execution,
+  range: KeyRange,
+  modRevisionMax: number,
+): Steps<readonly Row[] | null> {
+  const rows: Row[] = [];
+  let keys = 0;
+  let bytes = 0;
+  const fits = (): boolean => keys <= pageKeysMax && bytes <= pageBytesMax;
+  yield* forEachRecord({ itemsPerStep, range, order: "asc", source: batch }, ({ key, value: record }) => {
+    keys++;
+    bytes += key.length + record.value.length;
+    if (record.modRevision <= modRevisionMax) rows.push({ key, value: record.row });
+    return fits();
+  });
+  return fits() ? rows : null;
 }

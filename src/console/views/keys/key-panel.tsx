@@ -3,17 +3,28 @@
  * The open key: its metadata, its value or the editor, and its history.
  */
 
-import type { VNode } from "preact";
+import type { ComponentChildren, VNode } from "preact";
 import { useRef, useState } from "preact/hooks";
-import type { Item } from "../../../client/api/item.ts";
+import type { Item, KeyHead } from "../../../client/api/item.ts";
 import { isSame } from "../../../client/inspect/key-bytes.ts";
-import { mayRead, mayWrite, type Polled, useIsMounted, useSession } from "../../api/index.ts";
-import { Button, Confirm, Empty, Forbidden, KeyText, navigate, WhenLoaded } from "../../ui/index.ts";
+import { balsaCodeOf, mayRead, mayWrite, type Polled, useIsMounted, usePoll, useSession } from "../../api/index.ts";
+import {
+  Button,
+  Confirm,
+  Empty,
+  Facts,
+  Forbidden,
+  formatDuration,
+  formatTime,
+  hrefOf,
+  KeyText,
+  navigate,
+  WhenLoaded,
+} from "../../ui/index.ts";
 import { Editor } from "./editor.tsx";
 import { useEdit } from "./edits.tsx";
 import { HistoryCard, useHistory } from "./history.tsx";
 import { type Live, useLiveLoad } from "./live.ts";
-import { Metadata } from "./metadata.tsx";
 import { draftOf } from "./model/draft.ts";
 import { readItem } from "./model/history.ts";
 import { type KeysRoute, keysHref } from "./model/keys-route.ts";
@@ -122,4 +133,46 @@ function useItem(name: Uint8Array, live: Live, saves: number): Polled<{ item: It
     { state: live.state, count: live.counts.key },
     [saves],
   );
+}
+
+/** A keep-alive is no change of the key, so the watch does not report it. */
+const leasePollMs = 1_000;
+
+/** A key's version, revisions, and lease or expiry. */
+function Metadata({ item }: { readonly item: KeyHead }): VNode {
+  const { lease, expires } = item;
+  const facts: [string, ComponentChildren][] = [
+    ["Version", item.version],
+    ["Revision", item.modRevision],
+    ["First revision", item.createRevision],
+  ];
+  if (lease !== null)
+    facts.push(
+      [
+        "Lease",
+        <a key="lease" href={hrefOf("/coordination/leases", { name: lease })}>
+          {lease}
+        </a>,
+      ],
+      ["Remaining", <Remaining key={lease} id={lease} />],
+    );
+  if (expires !== undefined) facts.push(["Expires", formatTime(expires.getTime())]);
+  return <Facts facts={facts} />;
+}
+
+function Remaining({ id }: { readonly id: string }): VNode {
+  const { client } = useSession();
+  // A forbidden request is not repeated. The lease has a key that the token may not read.
+  const [isForbidden, setForbidden] = useState(false);
+  const load = async (signal: AbortSignal): Promise<string> => {
+    if (isForbidden) return "not allowed with this token";
+    try {
+      const { remainingMs, ttlMs } = await client.leases.get(id, { signal });
+      return `${formatDuration(remainingMs)} of ${formatDuration(ttlMs)}`;
+    } catch (cause) {
+      if (balsaCodeOf(cause) === "FORBIDDEN") setForbidden(true);
+      return balsaCodeOf(cause) === "LEASE_NOT_FOUND" ? "ended" : "unknown";
+    }
+  };
+  return <>{usePoll(load, leasePollMs, [isForbidden]).data ?? "…"}</>;
 }
