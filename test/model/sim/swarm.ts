@@ -288,7 +288,7 @@ function limitClockFaults(faults: Map<FaultClass, number>): void {
 }
 
 function oldClusterVersionOf(seed: number): number {
-  if (new Random(seed, "previous release").chance(0.2)) return 15 + (seed % 2);
+  if (new Random(seed, "previous release").chance(0.2)) return 16 - (seed % 2);
   const recent = new Random(seed, "recent version").chance(0.25) ? 12 + (seed % 2) : 11;
   return new Random(seed, "old release").pick([1, recent]);
 }
