@@ -2,11 +2,12 @@
  * @module
  * Terminates actor threads, each only when its `TerminationLatch` allows it.
  *
- * Node.js may abort the whole process if a thread is terminated at the wrong moment (seen in version 20):
+ * Node.js may abort the whole process if a thread is terminated at the wrong moment:
  *
- * - within a call of `fs/promises` (`req_wrap_async != nullptr` in node_file.cc), of which a start makes many;
- * - within a microtask, if an HTTP request is read before the event loop stops (`on_message_begin` in
- *   node_http_parser.cc).
+ * - within a call of `fs/promises` (`req_wrap_async != nullptr` in node_file.cc), of which a start makes many. This
+ *   was seen in version 20, and is too rare to rule out in later ones;
+ * - within a microtask, if an HTTP/2 request is read before the event loop stops (`onread->IsFunction()` in
+ *   stream_base.cc).
  *
  * So such a thread is first asked to exit between two tasks.
  */
