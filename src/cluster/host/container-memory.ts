@@ -29,13 +29,13 @@ const smallYoungGenerationMb = 3;
 
 /**
  * The container's limit, or the machine's memory if that is less, as in a small virtual machine. Infinity if neither is
- * known. Without a limit, runtimes report undefined, 0 or a huge number.
+ * known. Without a limit, runtimes report 0 or a huge number.
  */
 export function readContainerBytes(
-  host: { constrainedMemory?(): number | undefined } = process,
+  constrainedBytes: number = process.constrainedMemory(),
   machineBytes: number = readMachineBytes(),
 ): number {
-  const sizes = [host.constrainedMemory?.() ?? 0, machineBytes];
+  const sizes = [constrainedBytes, machineBytes];
   return Math.min(...sizes.filter((bytes) => bytes > 0 && bytes <= Number.MAX_SAFE_INTEGER));
 }
 

@@ -122,7 +122,7 @@ function limitInProc(): number {
 
 /** The soft limit from Node's diagnostic report, which has it on all systems except Windows. */
 export function limitInReport(): number {
-  const { report } = process; // Not imported: Deno's node:process lacks this export.
+  const { report } = process;
   if (report === undefined) return Number.POSITIVE_INFINITY;
   // Otherwise the report does a sequential reverse DNS lookup for every connection.
   const settings: typeof report & { excludeNetwork?: boolean } = report;

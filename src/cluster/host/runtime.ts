@@ -1,6 +1,6 @@
 /**
  * @module
- * What a node cannot do under Bun, Deno and the permission model of Node.js. Only what is known to fail is rejected
+ * What a node cannot do under Bun and the permission model of Node.js. Only what is known to fail is rejected
  * (docs/learn/installation.md).
  */
 
@@ -19,12 +19,9 @@ const unusedDescriptor = 2 ** 31 - 1;
 /** Throws a StartError if this runtime cannot run a node with these options. Call it before the database is loaded. */
 export function requireSupportedByRuntime(
   options: RuntimeOptions,
-  { bun, deno }: Readonly<Record<string, string | undefined>> = process.versions,
+  { bun }: Readonly<Record<string, string | undefined>> = process.versions,
 ): void {
-  // Its timers lack `unref`.
-  if (deno?.startsWith("2.5.") === true)
-    throw new StartError(`a node cannot start under Deno ${deno}. Use Deno 2.9 or Node.js (npx balsa serve)`);
-  const fault = /^1\.[3-5]\./.test(bun ?? "") ? faultUnderBun(options) : undefined;
+  const fault = bun?.startsWith("1.5.") === true ? faultUnderBun(options) : undefined;
   if (fault === undefined) return;
   throw new StartError(`under Bun ${bun}, ${fault}. Start the node with Node.js (npx balsa serve), or omit the option`);
 }

@@ -18,17 +18,14 @@ const unlimited = Number.POSITIVE_INFINITY;
 
 describe("the container's memory", () => {
   it("is unlimited in each way that runtimes report that", () => {
-    for (const bytes of [undefined, 0, 2 ** 63 - 4096, 2 ** 64])
-      expect(readContainerBytes({ constrainedMemory: () => bytes }, 0)).to.equal(unlimited);
-    expect(readContainerBytes({}, 0)).to.equal(unlimited);
-    expect(readContainerBytes({ constrainedMemory: () => 512e6 }, 0)).to.equal(512e6);
+    for (const bytes of [0, 2 ** 63 - 4096, 2 ** 64]) expect(readContainerBytes(bytes, 0)).to.equal(unlimited);
+    expect(readContainerBytes(512e6, 0)).to.equal(512e6);
   });
 
   it("is the machine's memory where that is less", () => {
-    for (const bytes of [undefined, 2 ** 64, 1e9])
-      expect(readContainerBytes({ constrainedMemory: () => bytes }, 256e6)).to.equal(256e6);
-    expect(readContainerBytes({ constrainedMemory: () => 256e6 }, 1e9)).to.equal(256e6);
-    expect(readContainerBytes({})).to.equal(totalmem());
+    for (const bytes of [0, 2 ** 64, 1e9]) expect(readContainerBytes(bytes, 256e6)).to.equal(256e6);
+    expect(readContainerBytes(256e6, 1e9)).to.equal(256e6);
+    expect(readContainerBytes(0)).to.equal(totalmem());
   });
 
   it("causes a warning on a small machine, but not for what the kernel reserves of 512 MB", () => {
