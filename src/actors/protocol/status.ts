@@ -38,21 +38,26 @@ export interface VoterAlarm extends Alarm {
 }
 
 /** A learner raises no alarm, because no quorum depends on it. */
-export function voterAlarms(members: readonly MemberHealth[]): readonly VoterAlarm[] {
+export function voterAlarms(members: readonly MemberHealth[], isManaged: boolean): readonly VoterAlarm[] {
   return members.flatMap((member): VoterAlarm[] => {
     const { id, isVoter, fault } = member;
-    return isVoter && fault !== null ? [{ kind: `voter-${fault}`, nodes: [id], detail: detailOf(member, fault) }] : [];
+    if (!isVoter || fault === null) return [];
+    return [{ kind: `voter-${fault}`, nodes: [id], detail: detailOf(member, fault, isManaged) }];
   });
 }
 
-function detailOf({ id, lagEntries, lagBytes }: MemberHealth, fault: MemberFault): string {
+/** What to do about a member that will not return. */
+function lostMemberAdvice(id: string, isManaged: boolean): string {
+  return isManaged
+    ? "If it is lost for good, start a new instance, which takes its place"
+    : `If it is lost for good, run: balsa member replace ${id}, or balsa member remove ${id}`;
+}
+
+function detailOf({ id, lagEntries, lagBytes }: MemberHealth, fault: MemberFault, isManaged: boolean): string {
   const risk = "so the cluster tolerates one failure less";
   switch (fault) {
     case "unreachable":
-      return (
-        `the voter ${id} does not respond, ${risk}. Start it, or check its network. If it is lost for good, run: ` +
-        `balsa member replace ${id}, or balsa member remove ${id}`
-      );
+      return `the voter ${id} does not respond, ${risk}. Start it, or check its network. ${lostMemberAdvice(id, isManaged)}`;
     case "stalled":
       return `the log or the store of the voter ${id} makes no progress, ${risk}. Check its disk, and restart it`;
     case "lagging":

@@ -38,6 +38,8 @@ export interface LinkContext {
   handshakeFor(peer: NodeId, purpose: Purpose): Handshake;
   /** The incarnation expected when that node is dialled. Empty or undefined allows any. */
   expectedIncarnation(peer: NodeId): string | undefined;
+  /** Whether the cluster is managed. There it is normal that a new node has the address of a stopped member. */
+  isManaged(): boolean;
   /** Fault injection: whether traffic to that node is dropped. */
   isCutTo(peer: NodeId): boolean;
   /** Fault injection: whether traffic from that node is dropped. */

@@ -6,6 +6,8 @@
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import type { ListedMember, Member, MemberAddresses, NewMember } from "../../client/api/members.ts";
 import type { BalsaClient } from "../../client/balsa-client.ts";
+import { expectJson } from "../../client/call/cluster-link.ts";
+import { internalsOf } from "../../client/internals.ts";
 import { withoutCall } from "../../client/support/call-error.ts";
 import { checkAddress, type Flags, UsageError } from "../args/resolve.ts";
 import { confirmAtPrompt, promptOf } from "../io/confirm.ts";
@@ -108,6 +110,7 @@ async function confirmRemove(client: BalsaClient, id: string, flags: Flags): Pro
 async function replace(client: BalsaClient, id: string, flags: Flags): Promise<number> {
   const { httpAddr, raftAddr } = addressesOf(flags);
   const incarnation = textFlag(flags, "incarnation");
+  await requireFixedMembers(client);
   const before = (await client.members.list()).find((member) => member.id === id);
   if (before === undefined) throw new BalsaError("MEMBER_NOT_FOUND", `no member is called ${id}`);
   const question = `${id} is alive: its data directory would be replaced by a new, empty one. Go on?`;
@@ -134,6 +137,17 @@ async function replace(client: BalsaClient, id: string, flags: Flags): Promise<n
     await reportWaiting(client, member, cause, flags);
   }
   return 0;
+}
+
+/** An instance of `auto` never takes an earlier id, so the learner that replaced a member would stay unused for good. */
+async function requireFixedMembers(client: BalsaClient): Promise<void> {
+  const status = expectJson(await internalsOf(client).link.sendRead({ method: "GET", path: "/status" }));
+  if (status["policy"] === undefined) return;
+  throw new BalsaError(
+    "BAD_REQUEST",
+    "a cluster of auto replaces its members by itself: stop the old instance, and start one with the same settings " +
+      "on an empty directory",
+  );
 }
 
 /** The replacement succeeded if the member is listed. Only its process is still missing. */

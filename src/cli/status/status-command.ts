@@ -99,7 +99,7 @@ interface Health {
 const noQuorumAdvice =
   "start a majority of the voters. If they run, check for slow disks, high CPU load and a faulty network between them. " +
   "Only if a majority is lost for good: balsa recover";
-const downAdvice = "start it, or check its disk and network. If it is lost for good: balsa member replace";
+const downAdvice = "start it, or check its disk and network. If it is lost for good";
 const tlsAdvice = "its port is open, so do not replace it. Correct its TLS settings, or those of this command";
 /** An instance of `auto` reports no status before it runs a node. */
 const formingAdvice = "if a new cluster is still forming, GET /readyz of an instance says what it waits for";
@@ -134,10 +134,12 @@ async function checkHealth(client: BalsaClient, flags: Flags): Promise<Health> {
   printNotice(evenVotersNotice(members));
   for (const notice of uncheckedEndpoints(members, nodes)) printNotice(escapeLine(notice));
   const causes = [...findings.problems, ...alarms.filter(({ kind }) => kind.startsWith("voter-"))];
+  const isManaged = nodes.responses.some(({ status }) => status["policy"] !== undefined);
+  const replacement = (id: string): string => (isManaged ? "start a new instance" : `balsa member replace ${id}`);
   const down = members
     .filter(({ healthy }) => !healthy)
     .filter((member) => isTlsFailure(failureOf(member, nodes)) || !causes.some((one) => one.nodes.includes(member.id)))
-    .map((member) => memberDown(member, nodes, `${downAdvice} ${member.id}`));
+    .map((member) => memberDown(member, nodes, `${downAdvice}: ${replacement(member.id)}`));
   const problems = [...findings.problems, ...alarms, ...down, ...mixedClusters(nodes)];
   const health = problems.length === 0 ? "healthy" : "degraded";
   return { health, leader, members: members.map(({ id, healthy }) => ({ id, healthy })), problems };

@@ -59,7 +59,7 @@ const adviceByKind: ReadonlyMap<string, string> = new Map([
     "state-mismatch",
     "restart these nodes, one at a time: a restart checks a node's state. If the alarm stays and one member differs, " +
       "it is wrong; if all differ, the leader is (run balsa member transfer first). " +
-      "Give the wrong node an empty directory: balsa member replace ID",
+      "Give the wrong node an empty directory. With fixed members, also run: balsa member replace ID",
   ],
 ]);
 

@@ -100,7 +100,7 @@ function sharedSettingsOf(config: IngressConfig): object {
 
 /** The alarms in `GET /status` and `GET /metrics`. */
 export function listAlarms(
-  node: Readonly<Pick<NodeView, "alarms" | "clockAlarm" | "space" | "health">>,
+  node: Readonly<Pick<NodeView, "alarms" | "clockAlarm" | "space" | "health" | "leadership">>,
   instance: Pick<InstanceReport, "alarm" | "backupAlarm"> | undefined,
   lagAlarms: readonly Alarm[] = [],
 ): readonly Alarm[] {
@@ -110,7 +110,7 @@ export function listAlarms(
     ...node.alarms.map(describeAlarm),
     ...(node.clockAlarm === null ? [] : [node.clockAlarm]),
     ...spaceAlarms(node.space),
-    ...voterAlarms(node.health),
+    ...voterAlarms(node.health, node.leadership.configuration.policy !== undefined),
     ...alarmIf("two-clusters", instance?.alarm),
     ...alarmIf("unrestored-backup", instance?.backupAlarm),
     ...lagAlarms,

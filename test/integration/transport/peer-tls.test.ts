@@ -76,6 +76,13 @@ describe("mutual TLS between nodes", () => {
     });
   }
 
+  it("reports another node's certificate from another CA also in a managed cluster", async () => {
+    const dialing = await startNode("n1", { limits, tls: tls("n1"), isManaged: true });
+    const credentials = { ...(await issued("n3", unidentified)), ca: authority.certificate };
+    dialing.connectTo(await startNode("n2", { limits, tls: { mode: "both", credentials } }));
+    expect(await dialing.refused()).to.have.property("code", "wrongCertificate");
+  });
+
   for (const [name, make, words] of wrongs.slice(0, 3)) {
     it(`rejects a dialler whose certificate is ${name}, with one line at both ends`, async () => {
       const accepting = await startNode("n1", { limits, tls: tls("n1", "both") });

@@ -13,6 +13,7 @@ import { captureOutput } from "../../support/captured-output.ts";
 import { type FakeNode, problem, respondJson, startFakeNode, unusedEndpoint } from "../../support/client/fake-node.ts";
 
 const plain = { NO_COLOR: "1" };
+const policy = { expect: 3, dropAfterMs: 30_000 };
 const mismatch = { kind: "state-mismatch", nodes: ["n1", "n2"], detail: "they differ\u001b[2J" };
 
 describe("the commands that inspect a cluster", () => {
@@ -124,6 +125,15 @@ describe("the commands that inspect a cluster", () => {
       alarms = [{ kind: "voter-unreachable", nodes: ["n3"], detail: "start it" }];
       const { result, stdout } = await run("health");
       expect([result, stdout.split("\n").slice(1)]).to.deep.equal([3, ["voter-unreachable (n3): start it", ""]]);
+    });
+
+    it("advises member replace for fixed members, and a new instance under auto", async () => {
+      unhealthy = ["n3"];
+      expect((await run("health")).stdout).to.include("balsa member replace n3");
+      extras = [{ policy }];
+      expect((await run("health")).stdout)
+        .to.include("start a new instance")
+        .and.not.include("balsa member");
     });
 
     it("is 3 for a member that does not respond, before the leader has noticed", async () => {
@@ -266,6 +276,18 @@ describe("the commands that inspect a cluster", () => {
     it("does not say so of a member that is not listed at that address", async () => {
       expect(await add([])).to.not.include("is added");
       expect(await add([{ ...learner, raftAddr: "127.0.0.1:9095" }])).to.not.include("is added");
+    });
+  });
+
+  describe("member replace", () => {
+    it("changes nothing under auto, and says what to do", async () => {
+      extras = nodes.map(() => ({ policy }));
+      const { result, stderr } = await captureOutput(() =>
+        runMemberCommand("replace", "n3", { endpoints: endpoints() }),
+      );
+      expect(result).to.equal(1);
+      expect(stderr).to.include("start one with the same settings");
+      expect(nodes.flatMap(({ requests }) => requests).filter(({ method }) => method !== "GET")).to.deep.equal([]);
     });
   });
 

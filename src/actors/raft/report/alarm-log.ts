@@ -44,10 +44,10 @@ export class AlarmLog {
     }
   }
 
-  onHealth(members: readonly MemberHealth[]): void {
+  onHealth(members: readonly MemberHealth[], isManaged: boolean): void {
     if (members === this.#members) return;
-    const before = voterAlarms(this.#members);
-    const after = voterAlarms(members);
+    const before = voterAlarms(this.#members, isManaged);
+    const after = voterAlarms(members, isManaged);
     this.#members = members;
     for (const { kind, nodes, detail } of after) {
       const [member] = nodes;

@@ -105,6 +105,17 @@ for (const way of connectionModes) {
         expect(await dialing.line(words)).to.include(`peer n1 at 127.0.0.1:${accepting.port}`);
       });
     }
+
+    it("causes no warning in a managed cluster if a new node has the peer's address", async () => {
+      const accepting = await startNode("n3");
+      const dialing = await startNode("n2", { isManaged: true });
+      dialing.links.setPeers(new Map([["n1", accepting.address]]));
+      expect(await dialing.line("no connection to peer n1")).to.include("n3");
+      await accepting.line("(wrongNode)");
+      const events = [...dialing.events, ...accepting.events];
+      expect(events.filter((event) => event.kind === "log" && event.level === "warn")).to.deep.equal([]);
+      expect(dialing.links.isConnected("n1")).to.equal(false);
+    });
   });
 }
 

@@ -33,6 +33,7 @@ export interface TestNodeOptions {
   readonly expectedIncarnation?: (nodeId: NodeId) => string | undefined;
   readonly clusterVersionMax?: number;
   readonly clusterLevel?: () => number;
+  readonly isManaged?: boolean;
   readonly hearsLeader?: () => boolean;
   readonly contactTerm?: () => number;
   /** Default: that of the current connection mode. */
@@ -76,6 +77,7 @@ export class TestNode {
         expectedIncarnation: options.expectedIncarnation ?? (() => undefined),
         clusterVersion: options.clusterLevel ?? (() => 1),
         hasLeaderContact: options.hearsLeader ?? (() => true),
+        isManaged: () => options.isManaged ?? false,
         onSnapshotChunk: (_from, _message, offset, bytes, last) =>
           options.onSnapshotChunk?.(offset, bytes, last) ?? Promise.reject(new Error("no snapshots here")),
       },

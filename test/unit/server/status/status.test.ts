@@ -76,6 +76,14 @@ describe("the metric of alarms", () => {
   const health = { isVoter: true, lagEntries: 1, lagBytes: 1 };
   const alarms = listAlarms(
     {
+      leadership: {
+        kind: "leadershipChanged",
+        role: "leader",
+        term: 1,
+        leaderId: "n1",
+        configuration: { ...emptyConfiguration, policy: { expect: 3, dropAfterMs: 30_000 } },
+        removed: false,
+      },
       alarms: [{ kind: "state-mismatch", nodes: ["n1", "n2"], index: 3 }],
       clockAlarm: { kind: "clock-skew", nodes: ["n1"], detail: "late" },
       space: { kind: "spaceChanged", refusing: false, short: [{ id: "n2", freeSpace: "none" }] },
@@ -84,6 +92,10 @@ describe("the metric of alarms", () => {
     { alarm: "two", backupAlarm: "late" },
     [{ kind: "backup-lag", nodes: [], detail: "unsaved" }],
   );
+
+  it("comes from alarms whose advice fits a managed cluster", () => {
+    expect(alarms.find(({ kind }) => kind === "voter-unreachable")?.detail).to.include("start a new instance");
+  });
 
   it("has a sample for each kind that the status can list, which is 1 only while it is listed", () => {
     expect(alarms).to.have.length(9);

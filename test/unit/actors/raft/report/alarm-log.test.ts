@@ -45,7 +45,7 @@ const dead: MemberHealth = { ...healthy, fault: "unreachable" };
 function linesOf(...views: readonly (readonly MemberHealth[])[]): readonly string[] {
   const lines: string[] = [];
   const log = new AlarmLog((level, message) => lines.push(`${level} ${message}`));
-  for (const members of views) log.onHealth(members);
+  for (const members of views) log.onHealth(members, false);
   return lines;
 }
 
@@ -54,6 +54,12 @@ describe("voter alarms in the log", () => {
     const [raised, ...rest] = linesOf([healthy], [dead], [{ ...dead, lagEntries: 9 }], [healthy]);
     expect(raised).to.match(/^warn the voter n2 does not respond.*balsa member replace n2/);
     expect(rest).to.deep.equal(["info the alarm voter-unreachable of n2 is cleared"]);
+  });
+
+  it("advise a new instance in a managed cluster", () => {
+    const lines: string[] = [];
+    new AlarmLog((_, message) => lines.push(message)).onHealth([dead], true);
+    expect(lines.join()).to.include("start a new instance").and.not.include("balsa member");
   });
 
   it("are not called cleared by a former leader", () => {
