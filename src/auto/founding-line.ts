@@ -48,10 +48,17 @@ export function restoredLine(
   return { level: "warn", message };
 }
 
-/** The warnings that follow that line. A final backup has all tokens, so it can lose none. */
-export function restoreWarnings(backup: string, { tokens, hasOtherSecret }: RestoreSummary): string[] {
+/**
+ * The warnings that follow that line. A final backup has all tokens, so it can lose none. Nor can a periodic one with
+ * `backups.tokens`. A backup does not record that option, so `savesTokens` is this instance's.
+ */
+export function restoreWarnings(
+  backup: string,
+  { tokens, hasOtherSecret }: RestoreSummary,
+  savesTokens: boolean,
+): string[] {
   const warnings: string[] = [];
-  if (tokens === 0 && parseBackupName(backup)?.final === null)
+  if (tokens === 0 && !savesTokens && parseBackupName(backup)?.final === null)
     warnings.push(
       `the backup ${backup} has no tokens. If the earlier cluster had any, they are gone: create them again. ` +
         "Periodic backups include them only with backups.tokens (BALSA_BACKUP_TOKENS)",
