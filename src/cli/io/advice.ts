@@ -14,6 +14,8 @@ export function adviceOn(error: BalsaError, endpoints: readonly URL[], flags: Fl
   // The node's error already explains a forbidden origin.
   if (error.code === "FORBIDDEN" && flags["origin"] === undefined)
     return "balsa token whoami shows this token's permissions; an admin sees all tokens with balsa token list";
+  if (error.code === "BAD_REQUEST" && error.message.includes("accepts only TLS"))
+    return "for a cluster with a secret, use --secret-file; otherwise start each of --endpoints with https://";
   if (error.code === "UNREACHABLE" || error.code === "CONNECTION_LOST")
     return adviceOnConnection(error, endpoints, flags);
   return undefined;

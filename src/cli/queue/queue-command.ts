@@ -133,9 +133,10 @@ function checkAdd({ id, group, groupConcurrency, groupRateMax, groupRatePer, uni
 }
 
 function checkRetry(rest: readonly string[], flags: Flags): void {
-  const isAll = flags["all"] === true || flags["batch"] !== undefined;
+  const isAll = flags["all"] === true || flags["batch"] !== undefined || flags["group"] !== undefined;
   if (flags["now"] === true && (isAll || rest.length === 0))
     throw new UsageError("--now needs the ids of items, and cannot be used with --all");
+  if (flags["group"] !== undefined && rest.length > 0) throw new UsageError("--group cannot be used with ids");
   if (isAll && rest.length > 0) throw new UsageError("--all cannot be used with ids");
   if (!isAll && flags["prefix"] !== undefined) throw new UsageError("--prefix can only be used with --all");
   // An unset variable in a script must not select every item.
@@ -286,7 +287,8 @@ async function retryDead(target: Target): Promise<number> {
       count = retried;
       progress.text = `${retried} items retried so far`;
     };
-    await retryAll(reader, queue, textFlag(flags, "prefix") ?? "", onRetried, { batch: textFlag(flags, "batch") });
+    const scope = { batch: textFlag(flags, "batch"), group: textFlag(flags, "group") };
+    await retryAll(reader, queue, textFlag(flags, "prefix") ?? "", onRetried, scope);
   } finally {
     printCount(target, "retried", count);
   }

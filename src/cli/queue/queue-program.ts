@@ -15,12 +15,14 @@ const queueHelp = `
 A queue exists while it has items, batches, repeats or workers, or is paused. It also stays during a uniqueFor, for a
 day after unrepeat, and permanently once a worker has used rate. For any other name, all commands but add exit 1.`;
 
+const states = ["dead", "running", "waiting", "done"];
+
 const commandSpecs: Readonly<Record<QueueCommandName, CommandSpec>> = {
   ls: {
     usage: "ls [queue]",
     description: "list the queues with their counts and oldest wait, or the items of a queue",
     options: [
-      new Option("--state <state>", "only the items in this state").choices(["dead", "running", "waiting", "done"]),
+      new Option("--state <state>", "only the items in this state").choices(states).argParser(stateOf),
       new Option("--prefix <text>", "only the names or ids that start with this"),
       new Option("--ordering-key <key>", "only the items with this ordering key"),
       new Option("--group <id>", "only the items of this group").conflicts("orderingKey"),
@@ -88,6 +90,7 @@ a count of 0.`,
       new Option("--now", "with ids: also end the delay or backoff of waiting items"),
       new Option("--all", "retry each dead item once"),
       new Option("--batch <id>", "like --all, for the dead items of this batch"),
+      new Option("--group <id>", "like --all, for the dead items of this group"),
       new Option("--prefix <text>", "with --all: only the ids that start with this"),
     ],
     details: `
@@ -185,6 +188,11 @@ function concurrencyOf(text: string): number {
 function rateMaxOf(text: string): number {
   if (/^[1-9]\d*$/.test(text) && Number.isSafeInteger(Number(text))) return Number(text);
   throw new InvalidArgumentError("A rate's maximum is an integer from 1.");
+}
+
+function stateOf(text: string): string {
+  if (states.includes(text)) return text;
+  throw new InvalidArgumentError(`Allowed choices are ${states.join(", ")}. A delayed item is waiting.`);
 }
 
 function priorityOf(text: string): number {

@@ -218,6 +218,16 @@ describe("balsa queue", () => {
       expect(await run(...args)).to.include({ code: 2, out: "" });
   });
 
+  it("retries the dead items of one group", async () => {
+    const queue = node.client.queue<string>("tenants");
+    for (const id of ["acme", "globex"]) await queue.add("bad", { id, group: { id, concurrency: 1 } });
+    await queue.add("slow");
+    await workUntilSlow(queue);
+    expect(await run("retry", "tenants", "--all", "--group", "acme")).to.deep.equal(success("1\n"));
+    expect((await collect(queue.dead())).map(({ id }) => id)).to.deep.equal(["globex"]);
+    expect(await run("retry", "tenants", "--group", "globex")).to.deep.equal(success("1\n"));
+  });
+
   for (const filter of [[], ["--ordering-key", "a"]]) {
     it(`lists each item of a line once while a script removes them, with [${filter.join(" ")}]`, async () => {
       const name = `drained-${filter.length}`;
@@ -345,6 +355,8 @@ describe("balsa queue", () => {
       "concurrency is an integer from 1 to 100": ["add", "q", "1", "--group", "g", "--group-concurrency", "101"],
       "cannot be used with option '--priority": ["add", "q", "1", "--group", "g", "--priority", "1"],
       "--unique-for needs --id": ["add", "q", "1", "--unique-for", "1h"],
+      "A delayed item is waiting": ["ls", "q", "--state", "delayed"],
+      "--group cannot be used with ids": ["retry", "q", "x", "--group", "g"],
       "say what to retry": ["retry", "q"],
       "--all cannot be used with ids": ["retry", "q", "x", "--all"],
       "--now needs the ids of items": ["retry", "q", "--now", "--all"],

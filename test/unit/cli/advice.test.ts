@@ -29,6 +29,8 @@ describe("the advice after an error", () => {
     expect(adviceOn(expired, secure, {})).to.equal(undefined);
     const ended = new BalsaError("CONNECTION_LOST", "http://db:8091: socket hang up");
     expect(adviceOn(ended, [new URL("http://db:8091")], flags)).to.match(/begins with https/);
+    const plain = new BalsaError("BAD_REQUEST", "this port accepts only TLS: use https:// instead of http://");
+    expect(adviceOn(plain, [new URL("http://db:8091")], flags)).to.include("--secret-file");
     const unknown = new BalsaError("UNAUTHENTICATED", "no token");
     expect(adviceOn(unknown, secure, {})).to.match(/^--token-file names a file/);
     expect(adviceOn(unknown, secure, { tokenFile: "a" })).to.match(/expired or be revoked/);
