@@ -264,6 +264,8 @@ export interface FreeSpaceChanged {
 export interface LastSpaceMeasured {
   readonly kind: "lastSpaceMeasured";
   readonly bytes: number;
+  /** The decimal ids of the leases whose end would not fit. */
+  readonly largeLeases: readonly string[];
 }
 
 /** This node's disk space beyond the reserve has changed. It is Infinity, for plenty, until the first message. */

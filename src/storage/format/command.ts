@@ -20,6 +20,7 @@ import {
   type SessionPosition,
 } from "../../kv/command.ts";
 import { idempotencyKeyBytesMax, requestHashBytes, sessionNumberMax, sessionNumbersMax } from "../../kv/limits.ts";
+import type { LeaseId } from "../../kv/rows/lease-id.ts";
 import { clusterVersionMax } from "./cluster-version.ts";
 import { CommandFormatError, CommandLimitError, CommandReader, expectLength } from "./command-reader.ts";
 import { readMetadataName } from "./metadata.ts";
@@ -107,9 +108,12 @@ export function decodeCommand(bytes: Uint8Array, clusterVersion: number = cluste
 }
 
 /** Whether applying the command may take far more disk space than its size. True if it cannot be decoded. */
-export function mayDeleteRange(bytes: Uint8Array): boolean {
+export function mayDeleteMuch(bytes: Uint8Array, largeLeases: readonly string[]): boolean {
   try {
-    return deletesRange(decodeCommand(bytes).operation);
+    const { operation } = decodeCommand(bytes);
+    const isLarge = ({ leaseId }: { readonly leaseId: LeaseId }): boolean => largeLeases.includes(String(leaseId));
+    if (operation.kind === "leaseRevoke" || operation.kind === "leaseExpire") return isLarge(operation);
+    return operation.kind === "leasesExpire" ? operation.leases.some(isLarge) : deletesRange(operation);
   } catch (error) {
     if (error instanceof CommandFormatError || error instanceof CommandLimitError) return true;
     throw error;

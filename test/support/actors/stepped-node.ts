@@ -214,8 +214,8 @@ export class SteppedNode {
   }
 
   /** Reports one check of a full disk, with the space that the node may still use. */
-  measureLastSpace(bytes: number): void {
-    this.#mailboxes.raft.push({ kind: "fromStore", message: { kind: "lastSpaceMeasured", bytes } });
+  measureLastSpace(bytes: number, largeLeases: readonly string[] = []): void {
+    this.#mailboxes.raft.push({ kind: "fromStore", message: { kind: "lastSpaceMeasured", bytes, largeLeases } });
   }
 
   /** Changes a key's value on this node only, with a matching checksum. No command can do that. */

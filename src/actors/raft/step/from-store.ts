@@ -57,7 +57,7 @@ export function onStore(state: RaftActorState, message: StoreToRaft, effects: Ra
       onOwnFreeSpace(state, message.freeSpace, effects);
       return takeSnapshotWhenDue(state, effects);
     case "lastSpaceMeasured":
-      return onLastSpace(state, message.bytes);
+      return onLastSpace(state, message);
     case "spareChanged":
       onOwnSpare(state, message.spareBytes, effects);
       return takeSnapshotWhenDue(state, effects);

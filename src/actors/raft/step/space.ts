@@ -13,8 +13,9 @@ import type { RaftState } from "../../../raft/state.ts";
 import { statusOf } from "../../../raft/status.ts";
 import { step } from "../../../raft/step.ts";
 import type { FreeSpace, NodeId, ShortOfSpace } from "../../../raft/types.ts";
-import { mayDeleteRange } from "../../../storage/format/command.ts";
+import { mayDeleteMuch } from "../../../storage/format/command.ts";
 import type { SpaceChanged } from "../../protocol/ingress-raft.ts";
+import type { LastSpaceMeasured } from "../../protocol/raft-store.ts";
 import type { SpaceNotice } from "../../transport/wire/space-notice.ts";
 import type { RaftActorEffects } from "../input.ts";
 import type { RaftActorState } from "../state.ts";
@@ -33,22 +34,24 @@ export function onOwnFreeSpace(state: RaftActorState, freeSpace: FreeSpace, effe
  * If the voters that are not full are no quorum, expiry and deletions can commit only with a full one. All nodes reject
  * new data then, so this one spends its last space on the remaining commands.
  */
-export function onLastSpace({ core, space }: RaftActorState, lastBytes: number): void {
+export function onLastSpace({ core, space }: RaftActorState, measured: LastSpaceMeasured): void {
   if (core === null) return;
+  space.largeLeases = measured.largeLeases;
   const isFull = (voter: NodeId): boolean =>
     space.published.short.some(({ id, freeSpace }) => id === voter && freeSpace === "none");
   const isNeeded = quorumReached(core.configuration, (voter) => (isFull(voter) ? 0 : 1)) === 0;
-  const bytes = isNeeded ? Math.floor(lastBytes / commandCopies) : 0;
+  const bytes = isNeeded ? Math.floor(measured.bytes / commandCopies) : 0;
   if (bytes > 0 || core.disk.allowedBytes > 0) step(core, { kind: "diskAllowance", bytes });
 }
 
 /**
  * Call it before the core gets a peer's message. The leader may have accepted the deletion of a range while a quorum had
- * space. Applying that would stop this node, which still serves the quorum's reads and elections.
+ * space, and it always accepts the end of a large lease. Applying either would stop this node, which still serves the
+ * quorum's reads and elections.
  */
-export function protectLastSpace({ core }: RaftActorState, message: Message): void {
+export function protectLastSpace({ core, space }: RaftActorState, message: Message): void {
   if (core === null || core.disk.allowedBytes === 0 || message.kind !== "appendEntriesRequest") return;
-  if (message.entries.some((entry) => entry.kind === "command" && mayDeleteRange(entry.command)))
+  if (message.entries.some((entry) => entry.kind === "command" && mayDeleteMuch(entry.command, space.largeLeases)))
     step(core, { kind: "diskAllowance", bytes: 0 });
 }
 

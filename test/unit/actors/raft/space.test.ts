@@ -107,6 +107,27 @@ describe("disks that fill up", () => {
     expect(last.read("a")).to.not.equal(undefined);
   });
 
+  const endsOfLease7 = [
+    { kind: "leaseRevoke", leaseId: 7 },
+    { kind: "leasesExpire", leases: [{ leaseId: 7, renewal: 0 }] },
+  ] as const;
+  for (const operation of endsOfLease7)
+    it(`spend their last space on ${operation.kind} only if that lease is small`, async () => {
+      const [leader = expect.fail("no node"), , last = expect.fail("no node")] = nodes;
+      for (const key of ["a", "b"]) await outcomeOf(cluster, leader, put(key, "1"));
+      await cluster.pass(3);
+      for (const node of nodes) node.setFreeSpace("none");
+      await cluster.settle();
+      for (const [key, large] of [["a", 8] as const, ["b", 7] as const]) {
+        for (const node of nodes) node.measureLastSpace(1024 * 1024, [String(large)]);
+        await cluster.settle();
+        leader.request({ ...deletion, operation });
+        leader.request({ ...deletion, operation: { ...deletion.operation, key: Buffer.from(key) } });
+        await cluster.pass(10);
+      }
+      expect(["a", "b"].map((key) => last.read(key) === undefined)).to.eql([true, false]);
+    });
+
   it("take no entries once their last space is used up", async () => {
     expect(await appliesDeletion(nodes, 0)).to.equal(false);
   });
