@@ -93,20 +93,21 @@ export const stories: Readonly<Record<StoryName, Story>> = {
     production.start({ count: 1 });
   },
 
-  /** A second app with the defaults runs alone beside the first. No operator helps it. */
+  /** An app with the defaults runs alone, and its successor starts before it stops. No operator helps them. */
   *twoLoneApps(stage) {
-    const apps: Fleet[] = [];
     const { nowMs, store, ledger } = stage;
+    let previous: Fleet | undefined;
     for (const name of ["first", "second"]) {
       const app = stage.newFleet(name, true);
-      apps.push(app);
       app.start();
-      const serves = yield* stage.until(() => app.isServing, 60_000);
+      yield* stage.pause(stage.random.below(45_000));
+      if (previous !== undefined) yield* stage.stop(previous);
+      const serves = yield* stage.until(() => app.isServing, 120_000);
       if (!serves && store.faultMsSince(nowMs) === 0 && store.damaged.size === 0)
         ledger.fail("serves in the end", `an app that runs alone waits: ${app.running[0]?.instance?.lastWait}`);
-      yield* stage.pause(stage.random.below(15_000));
+      previous = app;
     }
-    for (const app of apps) yield* stage.stop(app);
+    if (previous !== undefined) yield* stage.stop(previous);
   },
 
   /** Some or all processes are killed in the middle of a founding, and may lose their disks. */
