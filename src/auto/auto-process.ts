@@ -118,6 +118,10 @@ export class AutoProcess implements ExitHook {
     return drained;
   }
 
+  stopTakingWork(): void {
+    this.#jobs?.stopTakingWork();
+  }
+
   onForced(): void {
     this.#jobs?.cancel();
   }

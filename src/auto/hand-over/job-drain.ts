@@ -63,6 +63,11 @@ export class JobDrain {
     return this.#ended;
   }
 
+  /** For an instance without a wait of its own, while the process waits for another instance. */
+  stopTakingWork(): void {
+    if (this.#ended === null) void this.#runtime.stopTakingWork();
+  }
+
   /** Ends the wait at once. */
   cancel(): void {
     if (this.#ended === null) return;

@@ -33,6 +33,8 @@ export interface ExitHook {
   onStopRequest(): void;
   /** A signal is about to end the process. Returns the wait for the running jobs, if there is one. It never rejects. */
   drain?(): Promise<void> | null;
+  /** The process waits for the jobs of some instance, and then ends. That would cut any job that starts meanwhile. */
+  stopTakingWork?(): void;
   /** A second signal has cancelled the stop. */
   onForced?(): void;
   /** The last use of the event loop before a signal ends the process. Never rejects. */
@@ -163,6 +165,7 @@ class ProcessEnd {
   async #endBy(signal: StopSignal): Promise<void> {
     const drains = [...this.#hooks].flatMap((hook) => hook.drain?.() ?? []);
     if (drains.length > 0) {
+      for (const hook of this.#hooks) hook.stopTakingWork?.();
       // The jobs of one instance must not delay the hand-over of another.
       if (this.#hooks.size > 1) for (const hook of this.#hooks) hook.onStopRequest();
       await Promise.all(drains);

@@ -71,6 +71,13 @@ describe("the wait for the jobs of a stopping instance", () => {
     });
   }
 
+  it("of another instance makes a worker without `drain` return its item, and take no other", async () => {
+    const { jobs } = await setUp({}, "0s");
+    jobs.stopTakingWork();
+    await stage.settle();
+    for (const id of ["a", "b"]) expect(await stage.queue.get(id)).to.include({ state: "waiting", attempts: 0 });
+  });
+
   it("is left out for workers without `drain`", async () => {
     const { jobs, run, lines } = await setUp({}, "0s");
     expect([jobs.start(), run.job.signal.aborted, lines]).to.eql([null, false, []]);
