@@ -271,6 +271,11 @@ export class Instance {
     this.#backups?.end();
   }
 
+  /** See `Uploads.awaitAll`. */
+  async awaitUploads(): Promise<void> {
+    await this.#backups?.awaitUploads();
+  }
+
   /** See `redundantRevisionOf`. */
   get redundantRevision(): number | null {
     return this.#state.backups && redundantRevisionOf(this.#state.backups);

@@ -212,10 +212,12 @@ export class InstanceRunner {
     } finally {
       this.#tickTimer?.cancel();
       const saved = this.#stop.signal.aborted ? this.#step({ kind: "idle" }) : Promise.resolve();
-      const end = (): Promise<void> => {
+      const end = async (): Promise<void> => {
         this.#ended.abort();
+        // The last change file may be the only copy of its writes.
+        if (this.finalOutcome === "failed") await this.#lastInstance?.awaitUploads();
         this.#lastInstance?.endShipping();
-        return this.#unlock();
+        await this.#unlock();
       };
       await withCleanup(saved, end).finally(() => this.#directoryWatch.close());
     }

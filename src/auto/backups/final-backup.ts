@@ -6,7 +6,7 @@
  * None is saved if a copy of the directory runs the same node, if `auto` rejects with a StartError, or if another
  * process takes the directory over. The upload gets only one attempt if writes to the destination have failed for 10 s,
  * and the instance knows that nothing is unsaved, which needs `tokens` and a listing. A leader with `continuous`
- * uploads its last changes beside the backup, so that they survive a kill before its end.
+ * uploads its last changes beside the backup, so that they survive its failure, or a kill before its end.
  */
 
 import { randomBytes } from "node:crypto";

@@ -9,6 +9,7 @@ import { realClock } from "../../base/async/clock.ts";
 import type { ChangesResult } from "../../base/changes-request.ts";
 import type { LogLine } from "../../base/logger.ts";
 import type { RunningNode } from "../../cluster/running-node.ts";
+import { silenceMsOf } from "../backups/attempts.ts";
 import { lastReadMsMax, type Parcel, type ShipEffect } from "../backups/changes/transfer.ts";
 import type { BackupsInput, StoreEffect } from "../backups/state.ts";
 import { pollTask } from "../offline/task-thread.ts";
@@ -28,6 +29,8 @@ export class ExitShipping {
   readonly #shipper: ExitShipper;
   readonly #write: (line: LogLine) => void;
   readonly #reads = new Map<ShipEffect, () => ChangesResult | null>();
+  /** When each upload in flight counts as silent, by its id. */
+  readonly #uploads = new Map<number, number>();
   /** To the thread, which starts with the first request. */
   #port: MessagePort | null = null;
   #drain: { readonly hasEnded: () => boolean; readonly giveUpAtMs: number } | null = null;
@@ -66,6 +69,12 @@ export class ExitShipping {
     return (this.#isDrained && this.#reads.size === 0) || realClock.monotonic() >= this.#drain.giveUpAtMs;
   }
 
+  /** For the time after `finish`. Gives true once each upload has ended, or counts as silent. */
+  pollUploads(): boolean {
+    while (this.#receive() !== undefined);
+    return this.#uploads.values().every((silentAtMs) => realClock.monotonic() >= silentAtMs);
+  }
+
   #step(input: BackupsInput): void {
     const { node, target, step } = this.#shipper;
     for (const effect of step(input)) {
@@ -77,7 +86,10 @@ export class ExitShipping {
   }
 
   #receive(): BackupsInput | undefined {
-    return this.#port === null ? undefined : (receiveMessageOnPort(this.#port)?.message as BackupsInput | undefined);
+    if (this.#port === null) return undefined;
+    const input = receiveMessageOnPort(this.#port)?.message as BackupsInput | undefined;
+    if (input?.kind === "shipped") this.#uploads.delete(input.id);
+    return input;
   }
 
   #send(request: UploadRequest): void {
@@ -91,6 +103,8 @@ export class ExitShipping {
         // The hand-over and the final backup need threads too, and report why none starts.
       }
     }
+    if (request.kind === "ship" && request.changes.kind === "file")
+      this.#uploads.set(request.id, realClock.monotonic() + silenceMsOf(request.changes.bytes.byteLength));
     this.#port.postMessage(request);
   }
 }

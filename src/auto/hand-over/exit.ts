@@ -34,8 +34,13 @@ export function startExit(runner: InstanceRunner, write: WriteLine): ExitPoll {
   let outcome: LeaveOutcome | null = null;
   let isPrepared: (() => boolean) | undefined;
   let pollBackup: ExitPoll | null = null;
+  let backup: FinalOutcome | null = null;
   return () => {
-    if (pollBackup !== null) return pollBackup();
+    if (pollBackup !== null) {
+      backup ??= pollBackup();
+      // The last change file may be the only copy of its writes.
+      return backup === "failed" && shipping?.pollUploads() === false ? null : backup;
+    }
     outcome ??= pollLeave();
     if (outcome === null) {
       shipping?.poll();

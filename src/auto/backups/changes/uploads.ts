@@ -5,12 +5,13 @@
  */
 
 import { realClock } from "../../../base/async/clock.ts";
+import { sleep } from "../../../base/async/timer.ts";
 import { silenceMsOf } from "../attempts.ts";
 
 export class Uploads {
   readonly #isDirectory: boolean;
   /** When each upload in flight counts as silent. */
-  readonly #inFlight = new Set<{ readonly silentAtMs: number }>();
+  readonly #inFlight = new Set<{ readonly silentAtMs: number; readonly written: Promise<void> }>();
 
   constructor(isDirectory: boolean) {
     this.#isDirectory = isDirectory;
@@ -23,12 +24,20 @@ export class Uploads {
 
   /** An upload counts as silent after 5 s per MiB, and at least 5 s. */
   async run(bytes: number, write: () => Promise<void>): Promise<void> {
-    const upload = { silentAtMs: realClock.monotonic() + silenceMsOf(bytes) };
+    const upload = { silentAtMs: realClock.monotonic() + silenceMsOf(bytes), written: write() };
     this.#inFlight.add(upload);
     try {
-      await write();
+      await upload.written;
     } finally {
       this.#inFlight.delete(upload);
     }
+  }
+
+  /** Resolves once each upload in flight has ended, or counts as silent. Never rejects. */
+  async awaitAll(): Promise<void> {
+    for (const { silentAtMs, written } of this.#inFlight)
+      await sleep(Math.max(0, silentAtMs - realClock.monotonic()), undefined, {
+        until: written.catch(() => undefined),
+      });
   }
 }

@@ -139,6 +139,20 @@ describe("apps that stop", function () {
     });
   }
 
+  for (const ending of ["await balsa.close(); process.exit(0)", "process.exit(0)"]) {
+    it(`give the last changes 5 s if a lost log fails the final backup, on ${ending}`, async () => {
+      await startApps(1, ending);
+      bucket.fault = (name) => (name.endsWith(".changes") ? "hang" : undefined);
+      const beforeMs = performance.now();
+      const last = await write();
+      rmSync(join(instances.data(0), "log"), { recursive: true });
+      stopApps();
+      expect((await apps[0]?.exited)?.stderr).to.include("no final backup was saved");
+      expect(performance.now() - beforeMs).to.be.above(4_900);
+      await untilTrue("the last changes are sent", () => reached(uploaded()) >= last, waitMs);
+    });
+  }
+
   it("try the final backup once if the bucket has denied writes for 10 s, and lacks nothing", async () => {
     await startApps(1, "await balsa.close(); process.exit(0)");
     const revision = await write();
