@@ -125,6 +125,7 @@ export const attemptBugs: readonly PlantedBug[] = [
   {
     name: "postpone is not fenced",
     guarantee: "only its holder ends an attempt, once",
+    run: { seed: 2 },
     plant: () =>
       replace(
         Session.prototype,

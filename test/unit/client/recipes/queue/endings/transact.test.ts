@@ -140,6 +140,49 @@ describe("tx.done", () => {
     });
   }
 
+  for (const [fault, isCancelled] of [
+    ["losesRequest", true],
+    ["losesResponse", false],
+  ] as const)
+    it(`fires the signal after an unknown outcome only if the job is cancelled: ${fault}`, async () => {
+      const { job } = await holdOne();
+      stage[fault] = isCommit;
+      await Promise.all([failureOf(chargeFor(job)), stage.cluster.advance("3s")]);
+      stage[fault] = () => false;
+      expect(await stage.queue.cancel("a")).to.equal(isCancelled);
+      await stage.cluster.advance("10s");
+      expect(job.signal.aborted).to.equal(isCancelled);
+    });
+
+  it("commits although the worker's run has not awaited it, also after conflicts", async () => {
+    await stage.queue.addMany([1, 2, 3].map((value) => ({ value })));
+    const failures: Promise<unknown>[] = [];
+    const start = async (_: unknown, job: Job): Promise<void> => {
+      await stage.cluster.client.get("other");
+      failures.push(failureOf(chargeFor(job)));
+    };
+    stage.work(start, { concurrency: 3 });
+    await stage.cluster.advance("1s");
+    expect(await Promise.all(failures)).to.deep.equal([undefined, undefined, undefined]);
+    expect([await usage(), await stage.queue.counts(), stage.errors]).to.deep.equal([3, empty, []]);
+  });
+
+  it("fails the attempt if it fails after the worker's run has returned", async () => {
+    await stage.queue.add(1, { id: "a" });
+    const fail = (tx: OpenTransaction, job: Job) => charge(tx, job).then(() => Promise.reject(new Error("no")));
+    stage.work((_, job) => void failureOf(stage.cluster.client.transact((tx) => fail(tx, job))), { attempts: 1 });
+    await stage.settle();
+    expect(await stage.queue.get("a")).to.include({ state: "dead", error: "no" });
+  });
+
+  it("is not assumed of another transact that is not awaited, which may fail after the job's timeout", async () => {
+    await stage.queue.add(1, { id: "a" });
+    const hang = () => stage.cluster.client.transact(() => new Promise(() => undefined), { timeoutMs: 3_000 });
+    stage.work(() => void failureOf(hang()), { timeout: "1s" });
+    await stage.cluster.advance("4s");
+    expect([await stage.queue.counts(), stage.errors]).to.deep.equal([empty, []]);
+  });
+
   it("lets no later ending deny a commit of unknown outcome, also after the timeout", async () => {
     const { job } = await holdOne({ timeout: "10s" });
     stage.losesResponse = isCommit;
