@@ -171,6 +171,11 @@ export function hasGroupRate(key: string, value: Uint8Array): boolean {
   return parseSmallJson(value)?.["ratePerMs"] !== undefined;
 }
 
+/** The key of a batch's record. */
+export function isBatchCountsKey(key: string): boolean {
+  return queueAbove(batchFolder, key) !== undefined && key.endsWith("/counts");
+}
+
 export function isGroupOrBatchKey(key: string): boolean {
   return groupAndBatchFolders.some((folder) => queueAbove(folder, key) !== undefined);
 }

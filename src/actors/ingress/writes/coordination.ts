@@ -7,6 +7,7 @@
 
 import {
   changeKeyOf,
+  isBatchCountsKey,
   isHolderKey,
   isQueueRecordKey,
   isScheduleKey,
@@ -37,7 +38,12 @@ function hasOnlyRecords(transaction: Transaction): boolean {
     branch.every((operation) => {
       if (operation.kind === "txn") return hasOnlyRecords(operation.transaction);
       if (operation.kind !== "put") return true;
-      return isRecord(operation) || isTickClaim(operation, transaction) || isMovedChange(operation, branch);
+      return (
+        isRecord(operation) ||
+        isTickClaim(operation, transaction) ||
+        isRecount(operation, transaction) ||
+        isMovedChange(operation, branch)
+      );
     }),
   );
 }
@@ -54,6 +60,15 @@ function isTickClaim({ key, value }: Put, { compares: [compare], success }: Tran
   if (compare === undefined || "range" in compare) return false;
   if (success.length !== 1 || compare.target !== "modRevision" || value.length > valueBytesMax) return false;
   return keyName(compare.key) === keyName(key) && tick.test(keyName(value));
+}
+
+/** `cancelBatch` counts the items that were never added, by a compare-and-set of the batch's existing record. */
+function isRecount(put: Put, { compares: [compare], success }: Transaction): boolean {
+  if (compare === undefined || "range" in compare || compare.target !== "modRevision") return false;
+  const name = keyName(put.key);
+  const replaces =
+    success[0] === put && keyName(compare.key) === name && compare.operator === "=" && compare.operand > 0;
+  return replaces && put.value.length <= valueBytesMax && isBatchCountsKey(name);
 }
 
 /** The change of a running item moves from `next/` to `item/` after the attempt, so the data does not grow. */
