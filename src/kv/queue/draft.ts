@@ -8,7 +8,6 @@
  */
 
 import {
-  behindPrefix,
   endOfBehind,
   endOfFolder,
   groupRateClusterVersion,
@@ -38,6 +37,7 @@ import type { PositionedItem } from "./groups.ts";
 import type { NameRange } from "./heads.ts";
 import { type ItemRecord, ownFieldsOf, parseItemRecord, type QueueKeys } from "./keys.ts";
 import { Lines } from "./lines.ts";
+import { frontRange } from "./lost-items.ts";
 import { type QueueDraft, QueueDrafts } from "./queue-drafts.ts";
 import { RateWindow } from "./rate.ts";
 import { prefixOfQueue, type Take, type TakenItem, type TakeResult } from "./take.ts";
@@ -50,10 +50,7 @@ const waitingRanges: readonly NameRange[] = [
   [waitingFolder + loweredPrefix, endOfFolder(waitingFolder)],
 ];
 /** Since cluster version 15, a take does not read the items behind the fronts of lines. */
-const rangesAroundLines: readonly NameRange[] = [
-  [waitingFolder, waitingFolder + behindPrefix],
-  [waitingFolder + endOfBehind, endOfFolder(waitingFolder)],
-];
+const rangesAroundLines: readonly NameRange[] = [frontRange, [waitingFolder + endOfBehind, endOfFolder(waitingFolder)]];
 const timerRange: NameRange = [timerFolder, endOfFolder(timerFolder)];
 const heldRange: NameRange = [heldFolder, endOfFolder(heldFolder)];
 

@@ -14,7 +14,8 @@
  *
  * A node runs the `DELETE` of an item's key as a transaction, which frees the item's place. A deletion of a range, or
  * through etcd's API, frees none. So an add resets the count of a full group if the item that got the last place has
- * lost its value or ticket, or its waiting key while no item of the group runs.
+ * lost its value or ticket, or its waiting key while no item of the group runs. It also takes back the places of any
+ * other lost items that it can notice (`lost-items.ts`).
  */
 
 import {
@@ -25,15 +26,15 @@ import {
   lineOfGroup,
   markedPosition,
   numberBehind,
-  pointerFolder,
   positionBehind,
   ticketFolder,
   waitingFolder,
 } from "../../base/queue-format.ts";
-import { bytesOfName, keyName } from "../rows/keys.ts";
+import { bytesOfName } from "../rows/keys.ts";
 import type { Steps } from "../rows/steps.ts";
 import { GroupRate } from "./group-rate.ts";
 import { isCount, parseItemRecord, type QueueKeys } from "./keys.ts";
+import { hasRunningItems, isCheckable, isLost, isWaiting, mayHaveDueItems, positionOf } from "./lost-items.ts";
 import type { QueueDraft } from "./queue-drafts.ts";
 import { hasPlace, type ItemTicket, isConcurrency, readTicket, writeTicket } from "./tickets.ts";
 import type { WaitingItem, WaitingKeys } from "./waiting.ts";
@@ -96,9 +97,10 @@ export class Groups {
   *add(id: string, ticket: ItemTicket): Steps<void> {
     const { group: name, concurrency = 1 } = ticket;
     if (name === undefined) return;
-    const position = this.#positionOf(id);
+    const position = positionOf(this.#keys, id);
     const record = isDelayed(position) ? undefined : this.#keys.get(waitingFolder + position)?.value;
     const group = this.#open(name, ticket);
+    yield* this.#reclaimPlaces(group);
     group.concurrency = concurrency;
     if (group.rate !== undefined) group.rate.limit = (GroupRate.of(this.#keys, ticket) ?? group.rate).limit;
     if (record !== undefined) yield* this.#join(group, { id, record, position }, ticket);
@@ -140,6 +142,17 @@ export class Groups {
     this.#save(group);
   }
 
+  /** For an item whose value is deleted before it is done. */
+  *remove(id: string, ticket: ItemTicket): Steps<void> {
+    if (ticket.group === undefined || ticket.place === undefined) return;
+    const group = this.#open(ticket.group, ticket);
+    if (group.id === id || !(yield* isLost(this.#keys, id))) return yield* this.leave(id, ticket, false);
+    // The group may have taken this place back already, and would exceed its limit if that counted twice.
+    yield* this.#reclaimPlaces(group);
+    yield* this.#advance(group);
+    this.#save(group);
+  }
+
   /** Gives the item the group's next number. Returns whether it has a place, and so keeps its position. */
   *#join(group: Group, item: PositionedItem, ticket: ItemTicket): Steps<boolean> {
     // A deletion of a range, or through etcd's API, frees no place. The group must not wait for those items forever.
@@ -158,7 +171,7 @@ export class Groups {
   /** The item that got the last place may have got a later position with it, as one that was parked does. */
   #wouldOvertake({ id, rate }: Group, item: PositionedItem): boolean {
     if (rate === undefined || id === "") return false;
-    const position = this.#positionOf(id);
+    const position = positionOf(this.#keys, id);
     return item.position < position && this.#keys.has(waitingFolder + position);
   }
 
@@ -166,12 +179,21 @@ export class Groups {
   #hasLostLastItem({ id, name, running }: Group): boolean {
     if (!hasPlace(this.#keys, id, name)) return true;
     if (this.#keys.clusterVersion < groupRepairClusterVersion) return false;
-    return running === 0 && !this.#keys.has(waitingFolder + this.#positionOf(id));
+    return running === 0 && !isWaiting(this.#keys, id);
   }
 
-  #positionOf(id: string): string {
-    const pointer = this.#keys.get(pointerFolder + id);
-    return pointer === undefined ? id : keyName(pointer.value);
+  /** Compares the stored counts with the queue's keys, so the command must not have changed the group yet. */
+  *#reclaimPlaces(group: Group): Steps<void> {
+    const keys = this.#keys;
+    const record = keys.get(groupFolder + group.name);
+    if (record?.modRevision === keys.revision || !isCheckable(keys, record, group.since)) return;
+    const due = group.places - group.running - Number(group.isParked);
+    const lostDue = due > 0 && !(yield* mayHaveDueItems(keys)) ? due : 0;
+    const lostRunning = group.running > 0 && !(yield* hasRunningItems(keys)) ? group.running : 0;
+    if (lostDue + lostRunning === 0) return;
+    group.places -= lostDue + lostRunning;
+    group.running -= lostRunning;
+    if (!group.isParked && !isWaiting(keys, group.id)) group.id = "";
   }
 
   /** After a limit was lowered, or for a parked item that is found too early. The item keeps its number, and so its turn. */
@@ -205,7 +227,7 @@ export class Groups {
   /** Gives the parked item the position that the window now calls for. Returns false if it no longer waits. */
   #moveParked(group: Group): boolean {
     const { id, name } = group;
-    const position = this.#positionOf(id);
+    const position = positionOf(this.#keys, id);
     const record = this.#keys.get(waitingFolder + position)?.value;
     if (record === undefined || !hasPlace(this.#keys, id, name)) return false;
     this.#keys.delete(waitingFolder + position);

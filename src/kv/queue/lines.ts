@@ -1,7 +1,7 @@
 /**
  * @module
  * The lines of one queue: items that run one at a time, in the order of their commits. Every rule here is part of
- * cluster version 15.
+ * a cluster version.
  *
  * A line's front has an ordinary position. The items behind it have positions that are never due, so a client of any
  * release can count, find and remove them, and none takes them.
@@ -25,6 +25,7 @@ import {
 import { bytesOfName, keyName } from "../rows/keys.ts";
 import type { Steps } from "../rows/steps.ts";
 import { isCount, parseItemRecord, type QueueKeys } from "./keys.ts";
+import { hasRunningItems, isCheckable, isWaiting } from "./lost-items.ts";
 import type { QueueDraft } from "./queue-drafts.ts";
 import { ticketNamePattern } from "./tickets.ts";
 import type { WaitingItem, WaitingKeys } from "./waiting.ts";
@@ -69,7 +70,8 @@ export class Lines {
     const { id, line: name } = item;
     let line = this.#read(name);
     // The front has ended unseen: its keys were deleted from outside, or an earlier release has run a copy of the queue.
-    if (line !== undefined && (line.id === id || this.#hasEnded(line.id))) line = yield* this.#advance(name, line);
+    if (line !== undefined && (line.id === id || this.#hasEnded(line.id) || (yield* this.#hasLostFront(name, line))))
+      line = yield* this.#advance(name, line);
     if (line === undefined) {
       this.#waiting.put(item, position);
       return void this.#lead(item, { id, since: this.#keys.revision, first: 1, last: 1 });
@@ -94,6 +96,13 @@ export class Lines {
   #hasEnded(id: string): boolean {
     const keys = this.#keys;
     return keys.get(itemFolder + id) === undefined || keys.get(deadFolder + id) !== undefined;
+  }
+
+  *#hasLostFront(name: string, { id, since }: Line): Steps<boolean> {
+    const keys = this.#keys;
+    return (
+      isCheckable(keys, keys.get(lineFolder + name), since) && !(yield* hasRunningItems(keys)) && !isWaiting(keys, id)
+    );
   }
 
   /** Replaces the front with the next item. Returns undefined if the line is then empty. */

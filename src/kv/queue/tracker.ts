@@ -85,7 +85,7 @@ export class Tracker {
     if (ticket === undefined) return;
     this.#batches.count(ticket, outcome);
     if (outcome !== "dead") {
-      yield* this.#groups.leave(id, ticket, outcome === "done");
+      yield* outcome === "done" ? this.#groups.leave(id, ticket, true) : this.#groups.remove(id, ticket);
       this.#keys.delete(ticketFolder + id);
     } else if (ticket.token !== undefined) writeTicket(this.#keys, id, { ...ticket, token: undefined });
   }

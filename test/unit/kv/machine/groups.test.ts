@@ -266,6 +266,22 @@ describe("groups in the state machine", () => {
     });
   }
 
+  for (const version of [17, 18])
+    it(`${version === 17 ? "keep" : "free"} an earlier item's lost place at an add, in version ${version}`, () => {
+      const stage = new Stage(version);
+      stage.apply(addAll("123", 2), { ...remove("index/waiting/1"), condition: { kind: "none" } });
+      expect(stage.take()).to.deep.equal(["2"]);
+      stage.apply(addAll("4", 2));
+      expect(stage.keys()["at/3"] === behind(3)).to.equal(version === 17);
+    });
+
+  it("keep the places of imported items whose waiting keys are still to come", () => {
+    const stage = new Stage(18);
+    const record = '{"id":"2","concurrency":3,"places":2,"running":1,"since":900,"first":3,"last":2}';
+    stage.apply(txn(put("group/Zw", record)), addAll("3", 3));
+    expect(JSON.parse(stage.keys()["group/Zw"] ?? "")).to.include({ places: 3, running: 1 });
+  });
+
   it("change two queues in the same order with or without a ticket's deletion, in version 16", () => {
     const other = tracked("ticket/1", inGroup(1));
     const inOther = [put("item/1"), put("index/waiting/1", recordOf("1")), other].map((operation) => ({

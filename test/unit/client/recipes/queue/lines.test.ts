@@ -160,6 +160,29 @@ describe("the lines of a queue", () => {
     expect(await drain()).to.deep.equal(["a2", "a3"]);
   });
 
+  it("continue with the next add if only the front's waiting key was deleted", async () => {
+    await add("a1", "a2");
+    await stage.cluster.client.deleteRange({ prefix: "balsa/queue/q/index/waiting/0" });
+    await add("a3");
+    expect(await drain()).to.deep.equal(["a2", "a3"]);
+  });
+
+  it("keep a front whose waiting key an import has not stored yet", async () => {
+    await add("a1");
+    const { client } = stage.cluster;
+    const items = await Array.fromAsync(client.list({ prefix: "balsa/queue/q/" }));
+    await client.deleteRange({ prefix: "balsa/queue/q/" });
+    const load = async (isWaiting: boolean): Promise<void> => {
+      for (const { key, value } of items)
+        if (Buffer.from(key).includes("/index/waiting/") === isWaiting) await client.put(key, value);
+    };
+    await load(false);
+    await add("a2");
+    expect(await drain()).to.deep.equal([]);
+    await load(true);
+    expect(await drain()).to.deep.equal(["a1", "a2"]);
+  });
+
   it("reject a transaction that changes their keys beside an item", async () => {
     await add("a1", "a2");
     const before = await keys();

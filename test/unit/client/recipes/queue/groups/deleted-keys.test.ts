@@ -43,6 +43,70 @@ describe("a group whose item has lost keys", () => {
     expect(await runningAfterAdd(2)).to.deep.equal(["a2", "a3"]);
   });
 
+  const deleteAsRange = (name: string) => stage.cluster.client.deleteRange({ prefix: prefix + name });
+
+  it("regains a place that a range deletion has taken, at its next add", async () => {
+    const [id] = await addGroup(stage, ["a", 3], 9);
+    await deleteAsRange(`index/waiting/${id}`);
+    const { runs } = stage.hold({ concurrency: 9 });
+    await stage.settle();
+    await stage.queue.add("new", inGroup("a", 3));
+    await stage.settle();
+    expect(runs.map(({ value }) => value)).to.deep.equal(["a1", "a2", "a3"]);
+  });
+
+  for (const limits of [{ concurrency: 1 }, { concurrency: 2, rate: { max: 1, per: "1s" } }] as const)
+    it(`goes on with ${JSON.stringify(limits)} after a range deletion of an earlier item`, async () => {
+      const [first, second = ""] = await addGroup(stage, ["a", 2], 2);
+      await deleteAsRange(`index/waiting/${first}`);
+      await stage.queue.remove(second);
+      await stage.queue.add("new", { group: { id: "a", ...limits } });
+      const { runs } = stage.hold();
+      await stage.settle();
+      expect(runs.map(({ value }) => value)).to.deep.equal(["new"]);
+    });
+
+  it("regains the places of running items that a range deletion has taken", async () => {
+    await addGroup(stage, ["a", 2], 2);
+    const client = stage.cluster.connect();
+    stage.hold({ concurrency: 2 }, client);
+    await stage.settle();
+    stage.cluster.disconnect(client);
+    await deleteAsRange("running/");
+    expect(await runningAfterAdd(2)).to.deep.equal(["new"]);
+  });
+
+  it("keeps its limit if an item is removed whose place it has regained", async () => {
+    const [id = ""] = await addGroup(stage, ["a", 2], 1);
+    await deleteAsRange(`index/waiting/${id}`);
+    await addGroup(stage, ["a", 2], 4);
+    const { runs } = stage.hold({ concurrency: 9 });
+    await stage.settle();
+    await stage.queue.remove(id);
+    await stage.settle();
+    expect([runs.length, await stage.cluster.client.get(`${prefix}item/${id}`)]).to.deep.equal([2, undefined]);
+  });
+
+  for (const concurrency of [1, 2])
+    it(`reaches its limit of ${concurrency} once an item without its waiting key is removed`, async () => {
+      const [id = ""] = await addGroup(stage, ["a", concurrency], 4);
+      await deleteAsRange(`index/waiting/${id}`);
+      const { runs } = stage.hold({ concurrency: 9 });
+      await stage.settle();
+      await stage.queue.remove(id);
+      await stage.settle();
+      expect(runs.map(({ value }) => value)).to.deep.equal(["a1", "a2"].slice(0, concurrency));
+    });
+
+  it("frees the place of a running item whose value is deleted", async () => {
+    const [id] = await addGroup(stage, ["a", 1], 2);
+    const { runs } = stage.hold({ concurrency: 9 });
+    await stage.settle();
+    await stage.cluster.client.delete(`${prefix}item/${id}`);
+    await stage.settle();
+    expect(runs.map(({ value }) => value)).to.deep.equal(["a0", "a1"]);
+  });
+
   it("goes on at its next add after a deletion of all waiting keys", async () => {
     await addGroup(stage, ["a", 2], 4);
     await stage.cluster.client.deleteRange({ prefix: `${prefix}index/waiting/` });
