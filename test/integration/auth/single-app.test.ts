@@ -7,7 +7,7 @@ import { once } from "node:events";
 import { existsSync } from "node:fs";
 import { readFile, writeFile } from "node:fs/promises";
 import { createServer } from "node:http";
-import { connect } from "node:net";
+import { connect, type Socket } from "node:net";
 import { join } from "node:path";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
@@ -36,6 +36,12 @@ interface Init {
 
 function send(path: string, init: Init = {}): Promise<Response> {
   return fetch(`http://${instances.address(0)}${path}`, { ...init, headers: { connection: "close", ...init.headers } });
+}
+
+async function connectToRaft({ client }: AutoInstance): Promise<Socket> {
+  const [member] = await client.members.list();
+  const [host, port] = member?.raftAddr.split(":") ?? [];
+  return connect(Number(port), host);
 }
 
 const statusOf = async (path: string, init?: Init): Promise<number> => (await send(path, init)).status;
@@ -70,12 +76,19 @@ describe("the node of a single app", function () {
   });
 
   it("closes a connection to its Raft port without a response, and tells a peer what to set", async () => {
-    const [member] = await (await start()).client.members.list();
-    const [host, port] = member?.raftAddr.split(":") ?? [];
-    expect(await connect(Number(port), host).toArray()).to.eql([]);
+    const socket = await connectToRaft(await start());
+    socket.write("hello");
+    expect(await socket.toArray()).to.eql([]);
     await logged("a single app takes no peers");
     void instances.start(1, { peers: instances.addresses(0, 1), expect: 1 });
     await logged("BALSA_TOKENS=off opens the node");
+  });
+
+  it("does not take a check of its Raft port for a peer", async () => {
+    const instance = await start();
+    await (await connectToRaft(instance)).end().toArray();
+    await instance.close();
+    expect(instances.lines.join()).to.not.include("takes no peers");
   });
 
   it("serves a sibling, also one with tokens off, which opens it when it takes over", async () => {
