@@ -18,11 +18,11 @@ async function metricsOf(url: string): Promise<string> {
   return await response.text();
 }
 
-/** Sums over all label sets. Throws unless the status is 200. */
-export async function readHistogram(url: string, name: string): Promise<Histogram> {
+/** Sums over the label sets whose text matches `labels`. Throws unless the status is 200. */
+export async function readHistogram(url: string, name: string, labels = /(?:)/): Promise<Histogram> {
   const counts = new Map<number, number>();
   for (const line of (await metricsOf(url)).split("\n")) {
-    if (!line.startsWith(`${name}_bucket{`)) continue;
+    if (!line.startsWith(`${name}_bucket{`) || !labels.test(line)) continue;
     const [, bound, count] = /le="([^"]+)"[^}]*\} (\S+)/.exec(line) ?? [];
     if (bound === undefined || count === undefined) continue;
     const upper = bound === "+Inf" ? Number.POSITIVE_INFINITY : Number(bound);

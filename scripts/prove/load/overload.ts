@@ -195,12 +195,12 @@ async function badClientChecks(nodes: readonly StagedNode[]): Promise<readonly C
 
 async function malformedChecks(nodes: readonly StagedNode[]): Promise<readonly Check[]> {
   const seed = Number(process.env["BALSA_FUZZ_SEED"] ?? randomInt(1, 2 ** 31));
-  const usualMs = await longestDelayDuring(nodes, async () => {
+  const usual = await longestDuring(nodes, async () => {
     await loadWith(nodes, 16);
   });
   const sent: SendReport[] = [];
   let loaded: Loaded | undefined;
-  const delayedMs = await longestDelayDuring(nodes, async () => {
+  const disturbed = await longestDuring(nodes, async () => {
     loaded = await loadWith(nodes, 16, async () => void sent.push(...(await sendMalformed(nodes, seed))));
   });
   const report = loaded?.report;
@@ -221,10 +221,16 @@ async function malformedChecks(nodes: readonly StagedNode[]): Promise<readonly C
     withinMs("writes during malformed input: longest", responseMsMax, slowest),
     none("writes during malformed input: rejected or unknown", failed),
     check(
-      "longest delay of a thread, without and with malformed input",
+      "longest delay of a thread but the log's, without and with malformed input",
       `<= ${threadMsMax} ms more`,
-      `${formatMs(usualMs)}, ${formatMs(delayedMs)}`,
-      delayedMs <= usualMs + threadMsMax,
+      `${formatMs(usual.delayMs)}, ${formatMs(disturbed.delayMs)}`,
+      disturbed.delayMs <= usual.delayMs + threadMsMax,
+    ),
+    check(
+      "longest sync, and longest delay of the log's thread, with malformed input",
+      `<= ${threadMsMax} ms more`,
+      `${formatMs(disturbed.syncMs)}, ${formatMs(disturbed.logDelayMs)}`,
+      disturbed.logDelayMs <= disturbed.syncMs + threadMsMax,
     ),
   ];
 }
@@ -254,15 +260,29 @@ async function sendMalformed(nodes: readonly StagedNode[], seed: number): Promis
   ];
 }
 
-/** The upper bound of the bucket that holds the longest delay of any thread of any node. */
-async function longestDelayDuring(nodes: readonly StagedNode[], work: () => Promise<void>): Promise<number> {
-  const read = () => Promise.all(nodes.map((node) => readHistogram(node.url, "balsa_event_loop_delay_seconds")));
-  const before = await read();
+/** On any node, as upper bounds of buckets. */
+interface Longest {
+  /** The delay of a thread other than the log's. */
+  readonly delayMs: number;
+  /** The delay of the log's thread, which syncs without yielding. So it is late for as long as the disk is. */
+  readonly logDelayMs: number;
+  readonly syncMs: number;
+}
+
+async function longestDuring(nodes: readonly StagedNode[], work: () => Promise<void>): Promise<Longest> {
+  const start = async (name: string, labels?: RegExp): Promise<() => Promise<number>> => {
+    const read = () => Promise.all(nodes.map((node) => readHistogram(node.url, name, labels)));
+    const before = await read();
+    return async () => {
+      const added = (await read()).map((after, at) => quantileBetween(before[at] ?? new Map(), after, 1));
+      return 1_000 * Math.max(...added.map(({ upperBound }) => upperBound));
+    };
+  };
+  const delay = await start("balsa_event_loop_delay_seconds", /actor="(?!log")/);
+  const logDelay = await start("balsa_event_loop_delay_seconds", /actor="log"/);
+  const sync = await start("balsa_log_sync_seconds");
   await work();
-  const after = await read();
-  return Math.max(
-    ...after.map((histogram, at) => quantileBetween(before[at] ?? new Map(), histogram, 1).upperBound * 1_000),
-  );
+  return { delayMs: await delay(), logDelayMs: await logDelay(), syncMs: await sync() };
 }
 
 function memoryCheck(node: StagedNode, memory: MemoryWatch): Check {
