@@ -39,7 +39,7 @@ import {
   withoutRestoreObstacle,
 } from "./messages.ts";
 import { ensureClaimed, planReplacement, type Replacement, startsAt } from "./replacing.ts";
-import type { BackupsState, BackupsStep, FoundingCheck, RestoringState, StoreEffect } from "./state.ts";
+import type { BackupsConfig, BackupsState, BackupsStep, FoundingCheck, RestoringState, StoreEffect } from "./state.ts";
 
 const relistMs = 1_000;
 /** A founding rests on no older listing, unless listings themselves take long. */
@@ -79,13 +79,20 @@ export function prepareRestore(step: BackupsStep): void {
 }
 
 /**
- * An instance that runs alone, and has `restore` only by default, starts empty beside backups that were saved without
- * `restore`, as by a run in `.balsa`. This describes them; null if there are none, or if there is another reason to wait.
+ * Whether the instance runs alone, and has `restore` only by default. Several such apps may share a name and a destination,
+ * as on a developer's machine. So it never waits for another cluster or for an operator's choice.
  */
+export function bypassesOthers({ isAlone, isRestoreImplied, required }: BackupsConfig): boolean {
+  return isAlone && isRestoreImplied === true && required !== true;
+}
+
+/** Describes the files beside which such an instance starts empty; null if there are none. */
 function bypassedFiles({ state, nowMs }: BackupsStep, assessment: Assessment): string | null {
-  const { isAlone, isRestoreImplied, required } = state.config;
-  if (!isAlone || isRestoreImplied !== true || required === true) return null;
-  if (isInUse(state, nowMs) || assessment.conflict !== null) return null;
+  if (!bypassesOthers(state.config)) return null;
+  // A node that stops is awaited, since its final backup is about to arrive.
+  if (newKeepAlives(state, nowMs).some((count) => !isStoppingCount(count)))
+    return "the backups of a cluster with this name that still runs";
+  if (assessment.conflict !== null) return "the backups of two clusters with this name";
   const { names } = assessment.founding;
   const foreign = foreignParent(state, assessment)?.backups[0]?.name;
   const file = names.length === 0 ? state.files.listing?.older[0] : foreign;
@@ -221,7 +228,9 @@ function checkFounding(
     own.markedAtMs = nowMs;
   }
   if (own.outcome !== null || !ensureListedAfter(step, own.markedAtMs)) return;
-  own.outcome = founding.fingerprint === lineage?.restore?.fingerprint ? "confirmed" : "withdrawn";
+  // The files of a cluster that runs change all the time.
+  const isBypassing = restoring.bypassed !== null && lineage?.restore?.backup === null;
+  own.outcome = isBypassing || founding.fingerprint === lineage?.restore?.fingerprint ? "confirmed" : "withdrawn";
 }
 
 /** Call it in every step. It also runs after the instance has settled, in its own cluster or in another. */
@@ -287,10 +296,15 @@ function withdraw({ state, effects, nowMs }: BackupsStep, { clusterId, generatio
   effects.push({ kind: "log", level: "info", message });
 }
 
-/** Whether a keep-alive file has appeared lately. Those of the first listing may be of any age. */
-function isInUse({ files }: BackupsState, nowMs: number): boolean {
+/** The counts of the keep-alive files that have appeared lately. Those of the first listing may be of any age. */
+function newKeepAlives({ files }: BackupsState, nowMs: number): number[] {
   const sinceMs = Math.max(files.firstListedAtMs ?? nowMs, nowMs - quietMsMin / 2);
-  return [...files.seenAtMs].some(([name, atMs]) => atMs > sinceMs && parseMarker(name)?.kind === "alive");
+  const markers = [...files.seenAtMs].filter(([, atMs]) => atMs > sinceMs).map(([name]) => parseMarker(name));
+  return markers.flatMap((marker) => (marker?.kind === "alive" ? [marker.count] : []));
+}
+
+function isInUse(state: BackupsState, nowMs: number): boolean {
+  return newKeepAlives(state, nowMs).length > 0;
 }
 
 /** Undefined unless a destination without backups has a file that only follows one. */

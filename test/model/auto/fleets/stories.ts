@@ -93,21 +93,20 @@ export const stories: Readonly<Record<StoryName, Story>> = {
     production.start({ count: 1 });
   },
 
-  /** An app with the defaults runs alone, and its successor starts before it stops. No operator helps them. */
+  /** A second app with the defaults runs alone beside the first. No operator helps it. */
   *twoLoneApps(stage) {
+    const apps: Fleet[] = [];
     const { nowMs, store, ledger } = stage;
-    let previous: Fleet | undefined;
     for (const name of ["first", "second"]) {
       const app = stage.newFleet(name, true);
+      apps.push(app);
       app.start();
-      yield* stage.pause(stage.random.below(45_000));
-      if (previous !== undefined) yield* stage.stop(previous);
-      const serves = yield* stage.until(() => app.isServing, 120_000);
+      const serves = yield* stage.until(() => app.isServing, 60_000);
       if (!serves && store.faultMsSince(nowMs) === 0 && store.damaged.size === 0)
         ledger.fail("serves in the end", `an app that runs alone waits: ${app.running[0]?.instance?.lastWait}`);
-      previous = app;
+      yield* stage.pause(stage.random.below(15_000));
     }
-    if (previous !== undefined) yield* stage.stop(previous);
+    for (const app of apps) yield* stage.stop(app);
   },
 
   /** Some or all processes are killed in the middle of a founding, and may lose their disks. */

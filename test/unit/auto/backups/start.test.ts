@@ -171,25 +171,21 @@ describe("an instance that runs alone with the defaults of peers", () => {
     }
   });
 
-  it("starts empty with a warning beside backups without restore, unless restore is explicit or required", () => {
-    const files = [...withoutRestore(1), ...withoutRestore(2)];
-    const rig = new Rig(files, lone);
-    expect([rig.found(5_000), parentOf(rig), rig.start(3_000).kind]).to.eql([true, null, "start"]);
-    expect(warningsOf(rig)).to.have.length(1);
-    expect(warningsOf(rig)[0]).to.match(/^warn this instance runs alone, and starts empty.*without backups.restore/);
-    for (const config of [{ isAlone: true }, { ...lone, required: true }])
-      expect(new Rig(files, config).found(5_000)).to.equal(false);
-  });
-
-  it("waits while another cluster runs, and restores it once it has stopped", () => {
-    const rig = new Rig(crashed, lone);
-    expect(rig.found(minute, () => rig.files.add(alive(1, "n1", epochMs + rig.nowMs)))).to.equal(false);
-    expect([rig.found(minute), parentOf(rig)]).to.eql([true, clusterOf(1)]);
-  });
-
-  it("waits for a choice between two histories", () => {
-    expect(new Rig([...withRestore(1), ...withRestore(2)], lone).found(minute)).to.equal(false);
-  });
+  for (const [found, files, isRunning] of [
+    ["a cluster with this name that still runs", crashed, true],
+    ["two clusters", [...withRestore(1), ...withRestore(2)], false],
+    ["saved without backups.restore", [...withoutRestore(1), ...withoutRestore(2)], false],
+  ] as const)
+    it(`starts empty with a warning of "${found}", unless restore is explicit or required`, () => {
+      const found5s = (rig: Rig): boolean =>
+        rig.found(5_000, () => isRunning && rig.files.add(alive(1, "n1", epochMs + rig.nowMs)));
+      const rig = new Rig(files, lone);
+      expect([found5s(rig), parentOf(rig), rig.start(3_000).kind]).to.eql([true, null, "start"]);
+      expect(warningsOf(rig)).to.have.length(1);
+      expect(warningsOf(rig)[0]).to.include("warn this instance runs alone, and starts empty").and.include(found);
+      for (const config of [{ isAlone: true }, { ...lone, required: true }])
+        expect(found5s(new Rig(files, config))).to.equal(false);
+    });
 
   for (const [past, files] of [
     [
@@ -215,8 +211,10 @@ describe("an instance that runs alone with the defaults of peers", () => {
     expect(rig.found(20_000, beat)).to.equal(false);
   });
 
-  it("does not start from its disk beside a later cluster", () => {
+  it("starts from its disk beside a later cluster, and warns", () => {
     const rig = new Rig([...stopped, ...ran(2, from(1, 5))], lone).settle(1, false);
-    expect(rig.start(minute).kind).to.equal("wait");
+    expect(rig.start(2_000).kind).to.equal("start");
+    expect(rig.named(".resumed")).to.have.length(1);
+    expect(warningsOf(rig).join()).to.match(/^warn this instance runs alone, and starts from its disk.*backups choose/);
   });
 });
