@@ -19,7 +19,7 @@ async function metricsOf(url: string): Promise<string> {
 }
 
 /** Sums over the label sets whose text matches `labels`. Throws unless the status is 200. */
-export async function readHistogram(url: string, name: string, labels = /(?:)/): Promise<Histogram> {
+export async function readHistogram(url: string, name: string, labels: RegExp = /(?:)/): Promise<Histogram> {
   const counts = new Map<number, number>();
   for (const line of (await metricsOf(url)).split("\n")) {
     if (!line.startsWith(`${name}_bucket{`) || !labels.test(line)) continue;
