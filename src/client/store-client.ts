@@ -95,10 +95,10 @@ export class StoreClient extends RecipeClient implements AsyncDisposable {
    * A read of a key that has expired meanwhile, a compaction and a replaced cluster are conflicts too, even if `run`
    * catches the error.
    *
-   * After a conflict, a client's calls of `transact` and `update` take turns on the keys and ranges that had changed. A
-   * new call joins if it reads one of them first. Once one that only joined ends without writing there, all that only
-   * joined go on, and none joins until the next conflict. A slow `run` on a busy key may time out, and the error names
-   * the key.
+   * After a conflict, a client's calls of `transact` and `update` take turns on the keys and ranges that had changed.
+   * Those that only read them share a turn, unless one writes what another reads. A new call joins if it reads such a
+   * key first. Once one that only joined ends without writing there, all that only joined go on, and none joins until
+   * the next conflict. A slow `run` on a busy key may time out, and the error names the key.
    *
    * A nested `transact` or `update` commits by itself. It gets `BAD_REQUEST` if it writes a key that a repeated `run`
    * has read; in browsers, the calls time out. So may an `update` whose callback awaits either call on its own key.

@@ -47,10 +47,12 @@ export class Contender {
   readonly #parent = scopes.current;
   /** What the current attempt has read, by its path. */
   readonly #reads = new Map<string, Subject>();
-  /** The keys that the current attempt has sent a write for. */
-  #writtenKeys: readonly KeyLike[] = [];
+  /** The keys that the current attempt has sent a write for, by their paths. */
+  #writtenKeys = new Map<string, KeyLike>();
   /** The paths of the subjects whose conditions have failed, in all attempts. */
   readonly #failedPaths = new Set<string>();
+  /** What later attempts take turns on, by its path. */
+  readonly #accesses = new Map<string, "read" | "write">();
   /** For messages: the last subject whose condition has failed, or whose queue this call has joined. */
   #contended: Subject | undefined;
   #position: KeyQueuePosition | undefined;
@@ -79,7 +81,7 @@ export class Contender {
         if (result !== undefined) return result.value;
         this.#conflicts++;
         this.#reads.clear();
-        this.#writtenKeys = [];
+        this.#writtenKeys.clear();
         // The random pause spreads the competitors. It shrinks with each conflict, so that the oldest tends to win.
         const pauseMs = Math.random() * Math.min(pauseMsMax, (8 * this.#writeMs) / this.#conflicts);
         const hasQueued = this.#isQueued || this.#conflicts > 1;
@@ -92,10 +94,19 @@ export class Contender {
     }
   }
 
-  /** Records a subject whose condition has failed. All later attempts take turns on it. */
-  recordConflict(subject: Subject): void {
-    this.#failedPaths.add(pathOf(subject));
-    this.#contended = subject;
+  /**
+   * Records the subjects whose conditions have failed. All later attempts take turns on them. Calls that write none of
+   * them share that turn, and so need turns on their other reads to keep from conflicting with each other.
+   */
+  recordConflict(changed: readonly Subject[]): void {
+    if (changed.length === 0) return;
+    for (const subject of changed) this.#failedPaths.add(pathOf(subject));
+    this.#contended = changed.at(-1);
+    const writesOne = changed.some((subject) => this.#writes(subject));
+    for (const subject of writesOne ? changed : this.#reads.values()) {
+      const path = pathOf(subject);
+      this.#accesses.set(path, this.#writes(subject) ? "write" : (this.#accesses.get(path) ?? "read"));
+    }
   }
 
   /** Records the read. Before an attempt's first one, it waits for this call's turn. */
@@ -148,7 +159,7 @@ export class Contender {
     for (const outer of this.#enclosing()) outer.#checkNestedWrite(keys);
     const limits = await this.#limits();
     const startedMs = this.link.clock.monotonic();
-    this.#writtenKeys = keys;
+    this.#writtenKeys = new Map(keys.map((key) => [keyPath(key), key]));
     try {
       const response = await this.link.write(call, limits);
       if (respondedWith(response, "TIMEOUT")) throw errorOf(response);
@@ -163,6 +174,11 @@ export class Contender {
     return this.#position !== undefined && this.#position.state !== "left";
   }
 
+  #writes(subject: Subject): boolean {
+    if (!(subject instanceof Bounds)) return this.#writtenKeys.has(keyPath(subject));
+    return this.#writtenKeys.values().some((key) => subject.has(bytesOf(key)));
+  }
+
   #isUpdateOf(path: string): boolean {
     return this.#options.call === "update" && this.#reads.has(path);
   }
@@ -175,7 +191,7 @@ export class Contender {
     if (!this.#mayQueue || this.#enclosing().some((outer) => outer.#isQueued && !outer.#isUpdateOf(path))) {
       queues.leave(this.#position);
     } else if (this.#failedPaths.size > 0) {
-      this.#position = queues.contend(this.#failedPaths, this.#position);
+      this.#position = queues.contend(this.#accesses, this.#failedPaths, this.#position);
     } else {
       queues.leave(this.#position);
       this.#position = queues.join(path);
@@ -187,8 +203,7 @@ export class Contender {
   #leaveQueues(): void {
     const queues = this.link.contendedKeys;
     const joined = this.#isQueued && this.#failedPaths.size === 0 ? this.#contended : undefined;
-    if (joined !== undefined && !this.#writtenKeys.some((key) => covers(joined, key)))
-      queues.dismissJoined(pathOf(joined));
+    if (joined !== undefined && !this.#writes(joined)) queues.dismissJoined(pathOf(joined));
     queues.leave(this.#position);
   }
 
@@ -203,7 +218,7 @@ export class Contender {
   #checkNestedWrite(keys: readonly KeyLike[]): void {
     if (this.#options.call === "update" || this.#conflicts === 0) return;
     const ranges = [...this.#reads.values()].filter((subject) => subject instanceof Bounds);
-    const key = keys.find((one) => this.#reads.has(keyPath(one)) || ranges.some((range) => covers(range, one)));
+    const key = keys.find((one) => this.#reads.has(keyPath(one)) || ranges.some((range) => range.has(bytesOf(one))));
     if (key === undefined) return;
     throw badRequest(
       `the enclosing transact has read ${formatValue(key)}, and would conflict again; write it with that call's tx`,
@@ -241,8 +256,4 @@ export class Contender {
 
 function pathOf(subject: Subject): string {
   return subject instanceof Bounds ? subject.path : keyPath(subject);
-}
-
-function covers(subject: Subject, key: KeyLike): boolean {
-  return subject instanceof Bounds ? subject.has(bytesOf(key)) : keyPath(subject) === keyPath(key);
 }

@@ -107,7 +107,7 @@ describe("a conflict of transact", () => {
   it("makes calls take turns on each key whose compare failed, also among 1024", async () => {
     const keys = Array.from({ length: 1_024 }, (_, at) => `key/${at}`);
     const resume = await holdTurn(keys, ["key/7", "key/1023"]);
-    expect(internalsOf(stage.client).link.contendedKeys.size).to.equal(2);
+    expect(await stage.client.transact((tx) => tx.get("key/8").then(() => tx.get("held")))).to.equal(undefined);
     const calls = ["key/7", "key/1023"].map((key) =>
       stage.client.transact(async (tx) => [await tx.getJson(key), await tx.getText("held")]),
     );
@@ -116,6 +116,35 @@ describe("a conflict of transact", () => {
       [1, ""],
       [1, ""],
     ]);
+  });
+
+  it("repeats the calls side by side that only read the changed key", async () => {
+    const { client, other } = stage;
+    const users = [1, 2, 3];
+    const [changed, allRepeated] = [gate(), gate()];
+    let runs = 0;
+    const fillCart = async (tx: OpenTransaction, user: number): Promise<void> => {
+      await count(tx, `carts/${user}`);
+      await tx.get("plan");
+      const run = ++runs;
+      if (run === users.length) await other.increment("plan").then(changed.open);
+      if (run === 2 * users.length) allRepeated.open();
+      await (run <= users.length ? changed : allRepeated).opened;
+    };
+    await Promise.all(users.map((user) => client.transact((tx) => fillCart(tx, user))));
+    expect([runs, await client.count({ prefix: "carts/" })]).to.deep.equal([6, 3]);
+  });
+
+  it("costs one more run if each call writes another of the keys that all read", async () => {
+    const keys = Array.from({ length: 20 }, (_, at) => `slots/${at}`);
+    let runs = 0;
+    const book = async (tx: OpenTransaction, key: string): Promise<void> => {
+      runs++;
+      await Promise.all(keys.map((each) => tx.get(each)));
+      await count(tx, key);
+    };
+    await Promise.all(keys.map((key) => stage.client.transact((tx) => book(tx, key))));
+    expect(runs).to.be.below(40);
   });
 
   it("costs one more run if the busy key is read second", async () => {
