@@ -69,16 +69,21 @@ function valueToJson({ kind, message, enumNames }: ProtobufField, value: unknown
 export function jsonToProtobuf(layout: MessageLayout, text: string): Buffer {
   let json: unknown;
   try {
-    json = JSON.parse(text, /:\s*-?\d{16}/.test(text) ? keepLongInteger : undefined);
+    json = JSON.parse(quoteLongIntegers(text));
   } catch (error) {
     throw invalid(`the body is not JSON: ${messageOf(error)}`);
   }
   return encodeMessage(layout, messageFromJson(layout, json, "the request"));
 }
 
-/** A reviver that returns a long integer as a string, since a number would round it. */
-function keepLongInteger(_: string, value: unknown, { source = "" }: { source?: string } = {}): unknown {
-  return /^-?\d{16,20}$/.test(source) ? source : value;
+/** `JSON.parse` would round them. A reviver would visit every value, which blocks the thread for a second in 2 MB. */
+function quoteLongIntegers(text: string): string {
+  if (!/:\s*-?\d{16}/.test(text)) return text;
+  let isInString = false;
+  return text.replace(/\\.|"|(?<=:)\s*-?[1-9]\d{15,19}(?![\d.eE])/gs, (token) => {
+    if (token === '"') isInString = !isInString;
+    return isInString || token === '"' || token.startsWith("\\") ? token : `"${token.trim()}"`;
+  });
 }
 
 function messageFromJson({ fields }: MessageLayout, json: unknown, what: string): ProtobufFields {

@@ -139,6 +139,13 @@ describe("the JSON mapping", () => {
     expect(fromJson("AuthenticateRequest", JSON.stringify({ name }))["name"]).to.equal(name);
   });
 
+  it("does not walk through an unknown field beside a 64-bit number", () => {
+    // A walk would overflow the stack.
+    const unknown = "[".repeat(50_000) + "]".repeat(50_000);
+    const text = `{"ID":9223372036854775807,"unknown":${unknown}}`;
+    expect(fromJson("LeaseGrantRequest", text)["id"]).to.equal(9223372036854775807n);
+  });
+
   it("rejects a value of another type", () => {
     const bodies = ['{"key":"a b"}', '{"key":"a"}', '{"key":1}', '{"limit":1.5}', '{"limit":9223372036854775808}'];
     for (const text of [...bodies, '{"sort_order":"UP"}', '{"keys_only":"true"}', "{,}"])
