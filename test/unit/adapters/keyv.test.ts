@@ -2,6 +2,7 @@ import { expect } from "chai";
 import { Keyv, type KeyvOptions } from "keyv";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { keyvStore } from "../../../src/adapters/keyv.ts";
+import { BalsaError } from "../../../src/base/errors/balsa-error.ts";
 import { type MemoryCluster, memoryCluster } from "../../../src/testing/index.ts";
 import { awkwardKeys, keysOf } from "../../support/client/adapters.ts";
 import { failureOf } from "../../support/until.ts";
@@ -166,6 +167,17 @@ describe("keyvStore", () => {
       expect(await failureOf(store.setMany(entries))).to.include({ code: "VALUE_TOO_LARGE" });
     });
     expect(await store.getMany(keys)).to.deep.equal([undefined, ...Array(69).fill("new")]);
+  });
+
+  it("keeps the old value while the disks are full", async () => {
+    const { client } = cluster;
+    const store = keyvStore(client);
+    await store.set("a", "old");
+    client.put = () => Promise.reject(new BalsaError("STORAGE_FULL", "the disks are full"));
+    await warningsDuring(async () => {
+      expect(await failureOf(store.set("a", "new"))).to.include({ code: "STORAGE_FULL" });
+    });
+    expect(await store.get("a")).to.equal("old");
   });
 
   it("keeps the value of a set that follows a rejected one at once", async () => {
