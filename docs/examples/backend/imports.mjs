@@ -26,5 +26,9 @@ export function imports(client) {
     .get("/:name", async (c) => {
       const progress = await rows.batch(batchId(c));
       return progress ? c.json(progress) : c.notFound();
+    })
+    .onError((error, c) => {
+      if (error.code === "BAD_REQUEST") return c.text(error.message, 400);
+      throw error;
     });
 }
