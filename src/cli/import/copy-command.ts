@@ -4,7 +4,12 @@
  */
 
 import { isError } from "../../base/errors/caught.ts";
+import { typeWithExpiries } from "../../base/http/listing-end.ts";
+import { type Item, parseItem } from "../../client/api/item.ts";
+import { Listings } from "../../client/api/listing.ts";
 import { transactionWidth } from "../../client/api/transaction.ts";
+import type { BalsaClient } from "../../client/balsa-client.ts";
+import { internalsOf } from "../../client/internals.ts";
 import { claimStdin, isStdin } from "../args/file-name.ts";
 import type { Flags } from "../args/resolve.ts";
 import { printFields } from "../backup/backup-print.ts";
@@ -13,7 +18,6 @@ import { parseFolderArgument } from "../folder/folder-error.ts";
 import { adviceOnPattern } from "../io/advice.ts";
 import { outputOf, printNotice, withClient } from "../io/open-client.ts";
 import { printJsonLines } from "../io/print-items.ts";
-import { withTtlsAsExpiries } from "./export-ttls.ts";
 import { openImport } from "./import-file.ts";
 import { readImport } from "./import-input.ts";
 import { ImportError } from "./import-line.ts";
@@ -26,13 +30,19 @@ export async function runExport(prefix: string, flags: Flags): Promise<number> {
   return await withClient(flags, false, async (client, progress) => {
     makePrivate(process.stdout.fd, "the export's file");
     let count = 0;
-    await printJsonLines(withTtlsAsExpiries(client, client.list({ prefix })), () => {
+    await printJsonLines(exportedItems(client, prefix), () => {
       count += 1;
       progress.text = `${count} keys so far`;
     });
     if (count === 0) printNotice(noKeysMessage(prefix));
     return 0;
   });
+}
+
+/** Like `list`, but a key's own `ttl` is an expiry, since an import cannot use a lease. */
+export function exportedItems(client: BalsaClient, prefix: string): AsyncIterable<Item> {
+  const shape = { call: "list", values: true, parse: parseItem, accept: typeWithExpiries } as const;
+  return new Listings(internalsOf(client).link).stream({ prefix }, {}, shape);
 }
 
 function noKeysMessage(prefix: string): string {

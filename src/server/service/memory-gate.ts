@@ -125,7 +125,7 @@ export class MemoryGate {
     }
     for (const [leaseId, added] of addedBytes) {
       let bytes = added;
-      if (bytes + (view.lease(leaseId)?.keys ?? 0) * this.#keyBytesMax <= bytesMax) continue;
+      if (bytes + ((await view.lease(leaseId))?.keys ?? 0) * this.#keyBytesMax <= bytesMax) continue;
       let keys: readonly Uint8Array[] = [];
       do {
         keys = await view.leaseKeys({ leaseId, after: keys.at(-1) ?? null, limit: step.rowsMax });

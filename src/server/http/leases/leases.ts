@@ -87,10 +87,9 @@ function parseGrant(body: Uint8Array): Operation {
   return { kind: "leaseGrant", ttlMs };
 }
 
-function leaseObject({ leaseId, ttlMs, remainingMs, isKeyTtl, keys }: LeaseInfo): object {
+function leaseObject({ leaseId, ttlMs, remainingMs, keys }: LeaseInfo): object {
   const fields = keys.map((key) => textOrBase64("key", key));
-  const kind = isKeyTtl ? { keyTtl: true } : undefined;
-  return { id: String(leaseId), ttlMs, remainingMs, ...kind, keys: fields.map((field) => field["key"] ?? field) };
+  return { id: String(leaseId), ttlMs, remainingMs, keys: fields.map((field) => field["key"] ?? field) };
 }
 
 function sendLeaseResult(exchange: Exchange, revision: number, result: Result): void {

@@ -83,6 +83,9 @@ With \`Accept: application/x-ndjson; end=true\`, a complete stream ends with the
 \`Content-Type\` repeats the parameter. To resume a stream, pass its \`Balsa-Revision\` as \`revision\`, and any
 \`Balsa-Expired-By\` as \`expired-by\`.
 
+With the further parameter \`ttl=expires\` in \`Accept\`, a key's own \`ttl\` that was never renewed appears as
+\`expires\` in place of \`lease\`. If such a key was put after \`revision\`, it has its newer state.
+
 With a \`delimiter\` of 1 to 255 bytes, \`items\` leaves out the keys that contain it after the prefix. The
 start of each such key, up to and including the delimiter, appears once in \`folders\`, as \`{"key"}\` or
 \`{"keyBase64"}\`. \`limit\` counts items and folders together. \`start\` and \`end\` may narrow the \`prefix\`, and
@@ -220,9 +223,6 @@ A lease lives for 1 s to 365 days. Its id is a signed 64-bit integer in a string
 A node with less than 448 MiB of memory responds 400 to a put that would make a lease too large to end.
 With 256 MB, it rejects a key of more than 838 bytes once the lease has 8 MiB of keys, not counting their
 values.`,
-
-  "GET /lease/:id": `
-\`keyTtl\` is true for a key's own \`ttl\` that was never renewed.`,
 
   "POST /lease/:id/keepalive": `
 Resets the lease to its full time to live.`,

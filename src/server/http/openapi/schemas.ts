@@ -147,7 +147,6 @@ export const schemas: Readonly<Record<string, Schema>> = {
     id: text,
     ttlMs: integer,
     "remainingMs?": integer,
-    "keyTtl?": flag,
     "keys?": arraySchema({ anyOf: [text, object({ keyBase64: base64 })] }),
   }),
   NewMember: object({ id: text, httpAddr: text, raftAddr: text, "role?": role }),

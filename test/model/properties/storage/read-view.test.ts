@@ -167,9 +167,9 @@ for (const [name, open] of [
               const behind = await view.leaseKeys({ leaseId: id, after: first, limit: 1 });
               expect(behind.map(latin1Of)).to.deep.equal(keys.slice(1, 2));
             }
-            expect(view.lease(id)?.keys).to.equal(keys.length);
+            expect((await view.lease(id))?.keys).to.equal(keys.length);
           }
-          expect(view.lease(77)).to.equal(undefined);
+          expect(await view.lease(77)).to.equal(undefined);
           await view.close();
         }),
         { numRuns },

@@ -42,6 +42,33 @@ describe("http: listings", () => {
     expect(items[0]).to.deep.equal(a);
   });
 
+  it("streams a ttl as an expiry on request, with the newer state of a key that was put since the revision", async () => {
+    for (const key of ["a", "b", "c", "d"])
+      await sendRequest(node.port, "PUT", `/key/t/${key}?ttl=1h`, { body: "old" });
+    const { revision } = await list("prefix=t/");
+    await sendRequest(node.port, "PUT", "/key/t/a?ttl=2h", { body: "new" });
+    await sendRequest(node.port, "PUT", "/key/t/b", { body: "new" });
+    await sendRequest(node.port, "DELETE", "/key/t/c");
+    const states = async (accept: string): Promise<unknown[]> => {
+      const { body } = await sendRequest(node.port, "GET", `/keys?prefix=t/&revision=${revision}`, {
+        headers: { accept },
+      });
+      const items = body
+        .toString()
+        .trimEnd()
+        .split("\n")
+        .map((line) => JSON.parse(line));
+      return items.map(({ value, lease, expires }) => [value, lease !== null, expires !== undefined]);
+    };
+    expect(await states("application/x-ndjson; ttl=expires")).to.deep.equal([
+      ["new", false, true],
+      ["new", false, false],
+      ["old", true, false],
+      ["old", false, true],
+    ]);
+    expect(await states("application/x-ndjson")).to.deep.equal(Array(4).fill(["old", true, false]));
+  });
+
   it("lists what prefix, start and end name, both ways, with and without values", async () => {
     expect(await keys("prefix=b/")).to.deep.equal(["b/1", "b/2", "b/3"]);
     expect(await keys("prefix=")).to.have.length(6);

@@ -48,14 +48,6 @@ describe("http: leases", () => {
     expect(problemOf(await sendRequest(node.port, "GET", `/lease/${String(id)}`)).code).to.equal("LEASE_NOT_FOUND");
   });
 
-  it("marks only a key's own ttl that was never renewed", async () => {
-    const own = (await sendRequest(node.port, "PUT", "/key/a?ttl=1h")).headers["balsa-lease"];
-    const granted = (await json("POST", "/lease", '{"ttl":"1h"}')).id;
-    expect(await json("GET", `/lease/${String(own)}`)).to.include({ keyTtl: true });
-    await json("POST", `/lease/${String(own)}/keepalive`);
-    for (const id of [own, granted]) expect(await json("GET", `/lease/${id}`)).to.not.have.property("keyTtl");
-  });
-
   it("accepts a ttl of a second and of a year", async () => {
     expect((await json("POST", "/lease", '{"ttl":"1000ms"}')).ttlMs).to.equal(1000);
     expect((await json("POST", "/lease", '{"ttl":"365d"}')).ttlMs).to.equal(31_536_000_000);

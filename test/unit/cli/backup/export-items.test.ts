@@ -5,9 +5,10 @@
 
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
-import { withTtlsAsExpiries } from "../../../../src/cli/import/export-ttls.ts";
+import { exportedItems } from "../../../../src/cli/import/copy-command.ts";
 import { type Item, textOf } from "../../../../src/client/index.ts";
 import { type MemoryCluster, memoryCluster } from "../../../../src/testing/index.ts";
+import { countRequests } from "../../../support/client/adapters.ts";
 import { collect } from "../../../support/streams.ts";
 
 const hour = 3_600_000;
@@ -20,23 +21,15 @@ describe("an export of keys with a lease", () => {
   });
   afterEach(() => cluster.close());
 
-  /** Calls `meanwhile` after the keys are listed, and before their leases are read. */
-  async function exported(meanwhile: () => unknown = () => undefined): Promise<Item[]> {
-    async function* listing(): AsyncGenerator<Item> {
-      const items = await collect(cluster.client.list({ prefix: "" }));
-      await meanwhile();
-      yield* items;
-    }
-    return await collect(withTtlsAsExpiries(cluster.client, listing()));
-  }
+  const exported = (): Promise<Item[]> => collect(exportedItems(cluster.client, ""));
 
   it("gives a key's own ttl as an expiry after the remaining time", async () => {
     await cluster.client.put("revoked", "1", { ttl: "1h" });
+    const end = Number(cluster.now) + hour;
     await cluster.advance(60_000);
-    const before = Date.now();
     const [item] = await exported();
     expect(item?.lease).to.equal(null);
-    expect(Number(item?.expires) - (hour - 60_000)).to.be.within(before, Date.now());
+    expect(Number(item?.expires)).to.be.closeTo(end, 5);
   });
 
   it("keeps the order, and the lease of a lock and of a renewed key", async () => {
@@ -52,16 +45,10 @@ describe("an export of keys with a lease", () => {
     expect(items.filter(({ expires }) => expires !== undefined)).to.have.length(34);
   });
 
-  it("has the newer state of a key that is put meanwhile, and does not make a deleted one permanent", async () => {
-    const { client } = cluster;
-    for (const key of ["a", "b", "c"]) await client.put(key, "old", { ttl: "1h" });
-    const change = () =>
-      Promise.all([client.put("a", "new", { ttl: "2h" }), client.put("b", "new"), client.delete("c")]);
-    const states = (await exported(change)).map(({ value, lease, expires }) => [textOf(value), !!lease, !!expires]);
-    expect(states).to.deep.equal([
-      ["new", false, true],
-      ["new", false, false],
-      ["old", true, false],
-    ]);
+  it("needs no request for each key", async () => {
+    for (const key of ["a", "b", "c"]) await cluster.client.put(key, "", { ttl: "1h" });
+    const requests = countRequests(cluster.client);
+    expect(await exported()).to.have.length(3);
+    expect(requests.reads).to.equal(0);
   });
 });
