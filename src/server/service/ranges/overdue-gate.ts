@@ -41,6 +41,10 @@ export class OverdueGate {
   readonly #dueKeys: DueKeys;
   readonly #clock: { now(): number };
   #last: Promise<void> = Promise.resolve();
+  /** The number of writes that have entered the gate. */
+  #added = 0;
+  /** The keys of the last rejection, and `#added` at that time. Null once those writes have left. */
+  #backlog: { readonly keys: readonly Uint8Array[]; readonly added: number } | null = null;
 
   constructor(backend: Pick<Backend, "view" | "node" | "counter">, dueKeys: DueKeys, clock: { now(): number }) {
     this.#backend = backend;
@@ -56,6 +60,7 @@ export class OverdueGate {
 
   add(write: RangeWrite): void {
     const { operation, request } = write;
+    const number = ++this.#added;
     this.waiting++;
     this.#last = this.#last.then(async () => {
       try {
@@ -65,19 +70,23 @@ export class OverdueGate {
       } catch (error) {
         write.fail(error);
       }
+      if (this.#backlog?.added === number) this.#backlog = null;
       this.waiting--;
     });
   }
 
   /** Throws OVERLOADED for a backlog, whose deletion would delay all later writes. */
   async #overdueKeys(reads: readonly RangeRead[], write: RangeWrite): Promise<readonly Uint8Array[]> {
+    // Otherwise each transaction of a crowd would hold up all other writes for two scans and a round trip.
+    if (this.#backlog?.keys.every((key) => isRead(key, reads))) throw new BalsaError("OVERLOADED", backlogDetail);
     const now = Math.floor(this.#clock.now());
     const keys = await this.#find(reads, now);
     if (keys.length <= dueKeysBacklog) return keys;
     // If only this node's clock is ahead, the leader will never delete them, and a retry would fail again.
     const confirmed = (await write.confirmLeader()) ? await this.#find(reads, overdueTimeOf(this.#backend, now)) : keys;
-    if (confirmed.length > dueKeysBacklog) throw new BalsaError("OVERLOADED", backlogDetail);
-    return confirmed;
+    if (confirmed.length <= dueKeysBacklog) return confirmed;
+    this.#backlog = { keys: confirmed, added: this.#added };
+    throw new BalsaError("OVERLOADED", backlogDetail);
   }
 
   async #find(reads: readonly RangeRead[], time: number): Promise<readonly Uint8Array[]> {
@@ -86,9 +95,7 @@ export class OverdueGate {
       view = this.#backend.view()?.readView();
       if (view === undefined) return [];
       const overdue = await this.#dueKeys.expiredBy(view, time);
-      return (
-        overdue?.filter((key) => reads.some(({ range }) => isInRange(key, range))) ?? (await scan(view, reads, time))
-      );
+      return overdue?.filter((key) => isRead(key, reads)) ?? (await scan(view, reads, time));
     } catch (error) {
       if (!(error instanceof ReadViewClosedError)) throw error;
       throw new BalsaError("TOO_STALE", "the state of this node was replaced while it was read; try again");
@@ -110,6 +117,10 @@ function readsOf({ compares, success, failure }: Transaction): RangeRead[] {
   for (const compare of compares)
     if ("range" in compare) reads.push({ range: compare.range, order: "asc", limit: compare.count });
   return reads;
+}
+
+function isRead(key: Uint8Array, reads: readonly RangeRead[]): boolean {
+  return reads.some(({ range }) => isInRange(key, range));
 }
 
 /** Each lock lists its waiters, whose keys have leases. That must not delay other writes. */

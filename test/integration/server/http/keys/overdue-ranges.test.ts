@@ -5,7 +5,7 @@
 
 import { once } from "node:events";
 import { createServer } from "node:http";
-import type { AddressInfo } from "node:net";
+import { type AddressInfo, connect } from "node:net";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { StoreCache } from "../../../../../src/adapters/cache/index.ts";
@@ -216,6 +216,27 @@ describe("a range with overdue keys", () => {
       expect([rejected.status, await client.get("mark")]).to.deep.equal([503, undefined]);
       setLeaderClock(new Date(1));
       expect(await firstKey()).to.deep.equal(["p/a"]);
+    });
+
+    it("shares its search for a backlog with the transactions that wait behind it", async () => {
+      await putBacklog("p/a/");
+      const other = { then: [{ put: { key: "other", value: "" } }, { range: { prefix: "q/" } }] };
+      const requests = [...Array(8).fill(first), other].map((body) => JSON.stringify(body));
+      const socket = connect(node.port, "127.0.0.1");
+      // One write, so that all arrive before the first is rejected.
+      socket.write(
+        requests
+          .map((body) => `POST /txn HTTP/1.1\r\nHost: localhost\r\nContent-Length: ${body.length}\r\n\r\n${body}`)
+          .join(""),
+      );
+      let text = "";
+      const statuses = (): string[] => text.match(/(?<=HTTP\/1\.1 )\d+/g) ?? [];
+      for await (const chunk of socket) {
+        text += String(chunk);
+        if (statuses().length === requests.length) break;
+      }
+      expect(statuses()).to.deep.equal([...Array(8).fill("503"), "200"]);
+      expect(node.sentToRaft.filter(({ kind }) => kind === "readIndex")).to.have.length(1);
     });
 
     it("is not overtaken by a later write", async () => {
