@@ -81,14 +81,14 @@ export class KeyQueues {
 
   leave(position: KeyQueuePosition | undefined): void {
     if (position === undefined || position.state === "left") return;
-    const hasHeldUp = position.state === "first" || this.#isDue(position);
+    const wasDue = this.#isDue(position);
     position.become("left");
     const freed: KeyQueue[] = [];
     for (const [path, access] of position.accesses) {
       const queue = this.#queueOf(path);
       for (const set of [queue.positions, queue.writers, queue.holders]) set.delete(position);
       if (queue.positions.size === 0) this.#queues.delete(path);
-      else if (hasHeldUp && (access === "write" || queue.holders.size === 0)) freed.push(queue);
+      else if (queue.holders.size === 0 || (wasDue && access === "write")) freed.push(queue);
     }
     this.#passOn(freed);
   }

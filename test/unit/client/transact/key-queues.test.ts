@@ -47,6 +47,16 @@ describe("the queues of contended keys", () => {
     expect(statesOf(laterA)).to.deep.equal(["first"]);
   });
 
+  it("start a call on a free key once the many blocked calls before it have given up", () => {
+    const queues = new KeyQueues();
+    const [, b] = ["A", "B"].map((keys) => contend(queues, keys));
+    const blocked = Array.from({ length: 100 }, () => contend(queues, "AB"));
+    const last = contend(queues, "B");
+    queues.leave(b);
+    for (const position of blocked) queues.leave(position);
+    expect(statesOf(last)).to.deep.equal(["first"]);
+  });
+
   it("let readers share a turn, and starve no writer", () => {
     const queues = new KeyQueues();
     const [early, writer, overtaking] = ["a", "A", "a"].map((keys) => contend(queues, keys));
