@@ -8,6 +8,7 @@
  * Later writes wait for the search, so the ranges of recipes are exempt.
  */
 
+import { isDeepStrictEqual } from "node:util";
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import { reservedPrefix } from "../../../base/recipe-keys.ts";
 import type { Operation } from "../../../kv/command.ts";
@@ -23,7 +24,17 @@ const step = { rowsMax: 128, bytesMax: 128 * 1024 };
 const recipeKeys = rangeOfPrefix(Buffer.from(reservedPrefix));
 const backlogDetail = "a range of this transaction has many expired keys that are not deleted yet; try again";
 
-type RangeRead = Pick<Extract<TransactionOperation, { kind: "range" }>, "range" | "order" | "limit">;
+interface RangeRead extends Pick<Extract<TransactionOperation, { kind: "range" }>, "range" | "order" | "limit"> {
+  readonly isCompare?: true;
+}
+
+/** The overdue keys for which a transaction was rejected, and its reads. */
+interface Backlog {
+  readonly keys: readonly Uint8Array[];
+  readonly reads: readonly RangeRead[];
+  /** The number of writes that had entered the gate by then. */
+  readonly added: number;
+}
 
 export interface RangeWrite {
   readonly operation: Operation;
@@ -43,8 +54,8 @@ export class OverdueGate {
   #last: Promise<void> = Promise.resolve();
   /** The number of writes that have entered the gate. */
   #added = 0;
-  /** The keys of the last rejection, and `#added` at that time. Null once those writes have left. */
-  #backlog: { readonly keys: readonly Uint8Array[]; readonly added: number } | null = null;
+  /** Of the last rejection. Null once the writes that waited behind it have left. */
+  #backlog: Backlog | null = null;
 
   constructor(backend: Pick<Backend, "view" | "node" | "counter">, dueKeys: DueKeys, clock: { now(): number }) {
     this.#backend = backend;
@@ -78,14 +89,14 @@ export class OverdueGate {
   /** Throws OVERLOADED for a backlog, whose deletion would delay all later writes. */
   async #overdueKeys(reads: readonly RangeRead[], write: RangeWrite): Promise<readonly Uint8Array[]> {
     // Otherwise each transaction of a crowd would hold up all other writes for two scans and a round trip.
-    if (this.#backlog?.keys.every((key) => isRead(key, reads))) throw new BalsaError("OVERLOADED", backlogDetail);
+    if (this.#backlog !== null && meets(reads, this.#backlog)) throw new BalsaError("OVERLOADED", backlogDetail);
     const now = Math.floor(this.#clock.now());
     const keys = await this.#find(reads, now);
     if (keys.length <= dueKeysBacklog) return keys;
     // If only this node's clock is ahead, the leader will never delete them, and a retry would fail again.
     const confirmed = (await write.confirmLeader()) ? await this.#find(reads, overdueTimeOf(this.#backend, now)) : keys;
     if (confirmed.length <= dueKeysBacklog) return confirmed;
-    this.#backlog = { keys: confirmed, added: this.#added };
+    this.#backlog = { keys: confirmed, reads, added: this.#added };
     throw new BalsaError("OVERLOADED", backlogDetail);
   }
 
@@ -115,8 +126,14 @@ function readsOf({ compares, success, failure }: Transaction): RangeRead[] {
     return operation.kind !== "range" || isOfRecipes(operation.range) || isCompared(operation.range) ? [] : [operation];
   });
   for (const compare of compares)
-    if ("range" in compare) reads.push({ range: compare.range, order: "asc", limit: compare.count });
+    if ("range" in compare) reads.push({ range: compare.range, order: "asc", limit: compare.count, isCompare: true });
   return reads;
+}
+
+/** A compare covers its whole range. A listing with another range, order or limit may end before the backlog. */
+function meets(reads: readonly RangeRead[], backlog: Backlog): boolean {
+  const alike = reads.filter((read) => read.isCompare ?? backlog.reads.some((one) => isDeepStrictEqual(one, read)));
+  return backlog.keys.every((key) => isRead(key, alike));
 }
 
 function isRead(key: Uint8Array, reads: readonly RangeRead[]): boolean {

@@ -218,10 +218,12 @@ describe("a range with overdue keys", () => {
       expect(await firstKey()).to.deep.equal(["p/a"]);
     });
 
-    it("shares its search for a backlog with the transactions that wait behind it", async () => {
+    it("shares its search for a backlog with the transactions that wait behind it, and would meet it", async () => {
       await putBacklog("p/a/");
+      await put(Object.fromEntries(Array.from({ length: 200 }, (_, at) => [`p/z/${at}`, undefined])));
+      const last = { then: [{ put: { key: "mark", value: "" } }, { range: { ...range, limit: 1, order: "desc" } }] };
       const other = { then: [{ put: { key: "other", value: "" } }, { range: { prefix: "q/" } }] };
-      const requests = [...Array(8).fill(first), other].map((body) => JSON.stringify(body));
+      const requests = [...Array(8).fill(first), other, last].map((body) => JSON.stringify(body));
       const socket = connect(node.port, "127.0.0.1");
       // One write, so that all arrive before the first is rejected.
       socket.write(
@@ -235,7 +237,7 @@ describe("a range with overdue keys", () => {
         text += String(chunk);
         if (statuses().length === requests.length) break;
       }
-      expect(statuses()).to.deep.equal([...Array(8).fill("503"), "200"]);
+      expect(statuses()).to.deep.equal([...Array(8).fill("503"), "200", "200"]);
       expect(node.sentToRaft.filter(({ kind }) => kind === "readIndex")).to.have.length(1);
     });
 
