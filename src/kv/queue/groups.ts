@@ -146,7 +146,8 @@ export class Groups {
   *remove(id: string, ticket: ItemTicket): Steps<void> {
     if (ticket.group === undefined || ticket.place === undefined) return;
     const group = this.#open(ticket.group, ticket);
-    if (group.id === id || !(yield* isLost(this.#keys, id))) return yield* this.leave(id, ticket, false);
+    const mayReclaim = isCheckable(this.#keys, this.#keys.get(groupFolder + group.name), group.since);
+    if (!mayReclaim || group.id === id || !(yield* isLost(this.#keys, id))) return yield* this.leave(id, ticket, false);
     // The group may have taken this place back already, and would exceed its limit if that counted twice.
     yield* this.#reclaimPlaces(group);
     yield* this.#advance(group);
@@ -187,12 +188,12 @@ export class Groups {
     const keys = this.#keys;
     const record = keys.get(groupFolder + group.name);
     if (record?.modRevision === keys.revision || !isCheckable(keys, record, group.since)) return;
-    const due = group.places - group.running - Number(group.isParked);
-    const lostDue = due > 0 && !(yield* mayHaveDueItems(keys)) ? due : 0;
-    const lostRunning = group.running > 0 && !(yield* hasRunningItems(keys)) ? group.running : 0;
-    if (lostDue + lostRunning === 0) return;
-    group.places -= lostDue + lostRunning;
-    group.running -= lostRunning;
+    const running = group.running > 0 && (yield* hasRunningItems(keys)) ? group.running : 0;
+    const places = running + Number(group.isParked);
+    // A due item may count as running, after the value or ticket of a running one was deleted.
+    if (places >= group.places || (yield* mayHaveDueItems(keys))) return;
+    group.places = places;
+    group.running = running;
     if (!group.isParked && !isWaiting(keys, group.id)) group.id = "";
   }
 

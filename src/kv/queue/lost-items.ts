@@ -66,6 +66,6 @@ export function isWaiting(keys: QueueKeys, id: string): boolean {
 
 /** Whether the item neither waits nor runs. It may read every running key, so it is not for a path that clients take. */
 export function* isLost(keys: QueueKeys, id: string): Steps<boolean> {
-  if (keys.clusterVersion < lostItemsClusterVersion || isWaiting(keys, id)) return false;
+  if (isWaiting(keys, id)) return false;
   return !(yield* keys.find(runningRange, (name) => parseItemRecord(keys.get(name))?.id === id || undefined));
 }

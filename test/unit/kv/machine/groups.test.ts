@@ -282,6 +282,24 @@ describe("groups in the state machine", () => {
     expect(JSON.parse(stage.keys()["group/Zw"] ?? "")).to.include({ places: 3, running: 1 });
   });
 
+  it("free the place of an imported item that is removed without its waiting key", () => {
+    const stage = new Stage(18);
+    const record = '{"id":"2","concurrency":2,"places":2,"running":0,"since":900,"first":3,"last":2}';
+    const ticket = JSON.stringify({ ...inGroup(2), place: 1 });
+    stage.apply(txn(put("group/Zw", record), put("item/1"), put("ticket/1", ticket)), txn(remove("item/1")));
+    expect(JSON.parse(stage.keys()["group/Zw"] ?? "")).to.include({ places: 1 });
+  });
+
+  for (const folder of ["item", "ticket"])
+    it(`keep their limit after a running item's key below ${folder}/ was deleted`, () => {
+      const stage = new Stage(18);
+      stage.apply(addAll("123456", 2));
+      expect(stage.take([], 1)).to.deep.equal(["1"]);
+      stage.apply(txn(remove(`${folder}/1`)), txn(remove("running/w/0")), addAll("7", 2));
+      for (let takes = 0; takes < 3; takes++) expect(stage.take().length).to.be.at.most(2);
+      expect(stage.take()).to.deep.equal(["2", "3"]);
+    });
+
   it("change two queues in the same order with or without a ticket's deletion, in version 16", () => {
     const other = tracked("ticket/1", inGroup(1));
     const inOther = [put("item/1"), put("index/waiting/1", recordOf("1")), other].map((operation) => ({
