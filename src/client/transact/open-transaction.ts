@@ -103,7 +103,8 @@ export interface OpenTransaction {
    * `run` again. After an unknown outcome, returning from the worker's function acknowledges nothing, and the item runs
    * again only if nothing was committed. A further commit then either succeeds, or repeats that error if the item is gone.
    *
-   * If the worker's function has started a `transact` and returns without awaiting it, the worker awaits it.
+   * Await the `transact`: if the worker's function returns before the commit is sent, that acknowledges the item without
+   * the writes, and `transact` fails.
    *
    * Unlike `job.done`, it keeps trying only for the timeout of `transact`, and does not wait for space on a full disk.
    * It takes several jobs, also those of another client of the cluster.

@@ -40,7 +40,7 @@ describe("a queue's groups and batches under random steps", () => {
   }).timeout(120_000);
 
   it("do so through every kind of event @slow", async () => {
-    expect([...(await simulate({ seed: 3, steps: 300 }))]).to.include.members(eventKinds);
+    expect([...(await simulate({ seed: 1, steps: 450 }))]).to.include.members(eventKinds);
   }).timeout(300_000);
 
   it(`do so with the suite's seed, ${testSeed} @slow`, async () => {

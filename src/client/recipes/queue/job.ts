@@ -7,7 +7,6 @@ import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import type { Duration } from "../../../base/json/duration.ts";
 import type { Instant } from "../../../base/json/time.ts";
 import type { Compare, Operation } from "../../api/transaction.ts";
-import { RunScopes } from "../../support/run-scope.ts";
 import type { Turn } from "../../tasks/task.ts";
 import type { FinishedBatch } from "./batches/record.ts";
 
@@ -71,9 +70,6 @@ export interface OpenAttempt {
 
 /** By the job's `held`, which a copy of the job has too. */
 export const attemptOfHeld: WeakMap<object, OpenAttempt> = new WeakMap();
-
-/** The unfinished calls of `transact` that the current job has started. Each may yet reach its `tx.done`. */
-export const transactsOfJob: RunScopes<Set<Promise<unknown>>> = new RunScopes();
 
 export function notHeld(): BalsaError {
   return new BalsaError(

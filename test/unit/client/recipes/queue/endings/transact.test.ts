@@ -154,33 +154,16 @@ describe("tx.done", () => {
       expect(job.signal.aborted).to.equal(isCancelled);
     });
 
-  it("commits although the worker's run has not awaited it, also after conflicts", async () => {
-    await stage.queue.addMany([1, 2, 3].map((value) => ({ value })));
-    const failures: Promise<unknown>[] = [];
-    const start = async (_: unknown, job: Job): Promise<void> => {
-      await stage.cluster.client.get("other");
-      failures.push(failureOf(chargeFor(job)));
+  it("is not assumed of a transact that the job leaves running, which may wait for the job's end", async () => {
+    await stage.queue.add(1, { id: "a" });
+    const store = async (tx: OpenTransaction) => tx.putJson("usage", await stage.queue.finished("a"));
+    const start = (): number => {
+      void stage.cluster.client.transact(store);
+      return 7;
     };
-    stage.work(start, { concurrency: 3 });
+    stage.work(start, { keep: "1h" });
     await stage.cluster.advance("1s");
-    expect(await Promise.all(failures)).to.deep.equal([undefined, undefined, undefined]);
-    expect([await usage(), await stage.queue.counts(), stage.errors]).to.deep.equal([3, empty, []]);
-  });
-
-  it("fails the attempt if it fails after the worker's run has returned", async () => {
-    await stage.queue.add(1, { id: "a" });
-    const fail = (tx: OpenTransaction, job: Job) => charge(tx, job).then(() => Promise.reject(new Error("no")));
-    stage.work((_, job) => void failureOf(stage.cluster.client.transact((tx) => fail(tx, job))), { attempts: 1 });
-    await stage.settle();
-    expect(await stage.queue.get("a")).to.include({ state: "dead", error: "no" });
-  });
-
-  it("is not assumed of another transact that is not awaited, which may fail after the job's timeout", async () => {
-    await stage.queue.add(1, { id: "a" });
-    const hang = () => stage.cluster.client.transact(() => new Promise(() => undefined), { timeoutMs: 3_000 });
-    stage.work(() => void failureOf(hang()), { timeout: "1s" });
-    await stage.cluster.advance("4s");
-    expect([await stage.queue.counts(), stage.errors]).to.deep.equal([empty, []]);
+    expect([await usage(), await stage.queue.counts(), stage.errors]).to.deep.equal([7, empty, []]);
   });
 
   it("lets no later ending deny a commit of unknown outcome, also after the timeout", async () => {
