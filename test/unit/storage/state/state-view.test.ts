@@ -65,11 +65,12 @@ describe("the view of the state", () => {
   it("allocates no new cache for a read after a write", async () => {
     const storage = new MemoryStateStorage();
     const cells = new Cells();
-    const original = SharedArrayBuffer;
+    const original = ArrayBuffer;
     let caches = 0;
-    globalThis.SharedArrayBuffer = new Proxy(original, {
+    globalThis.ArrayBuffer = new Proxy(original, {
       construct(target, parameters) {
-        caches += 1;
+        // Of the buffers here, only a cache is resizable.
+        if (parameters[1] !== undefined) caches += 1;
         return Reflect.construct(target, parameters);
       },
     });
@@ -82,7 +83,7 @@ describe("the view of the state", () => {
         expect(read(view, "a").value).to.equal(value);
       }
     } finally {
-      globalThis.SharedArrayBuffer = original;
+      globalThis.ArrayBuffer = original;
     }
     expect(caches).to.equal(1);
   });
