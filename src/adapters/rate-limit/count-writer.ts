@@ -3,10 +3,10 @@
  * Adds the hits of this process to the counters in the cluster, each at most once.
  */
 
-import { counterIn } from "../../client/api/item.ts";
+import { readCounter } from "../../client/api/counter.ts";
 import { incrementCall } from "../../client/api/put.ts";
 import { isNotApplied } from "../../client/call/call.ts";
-import { type ClusterLink, expectJson, expectStatus, storeRevisionOf } from "../../client/call/cluster-link.ts";
+import { type ClusterLink, expectStatus, storeRevisionOf } from "../../client/call/cluster-link.ts";
 import { respondedWith } from "../../client/call/response.ts";
 import { internalsOf } from "../../client/internals.ts";
 import type { StoreClient } from "../../client/store-client.ts";
@@ -73,7 +73,7 @@ export class CountWriter {
     count.expected = count.shared + by;
     try {
       const response = await this.#link.write(incrementCall(prefix + count.name, by, { expires }), this.#options);
-      const shared = counterIn(expectJson(response));
+      const shared = readCounter(response, expires, this.#link.clock.now());
       count.observe(shared, storeRevisionOf(response));
       if (shared < 0 && by < 0) counts.addUnsent(count, Math.min(-shared, -by));
     } catch (cause) {
