@@ -7,6 +7,8 @@
 import { sleep } from "../../../../base/async/timer.ts";
 import { textOf } from "../../../../base/bytes.ts";
 import { BalsaError } from "../../../../base/errors/balsa-error.ts";
+import { repeatEntryFolder, repeatRuleFolder } from "../../../../base/queue-format.ts";
+import { countFolders } from "../../../api/count.ts";
 import type { KeyHead } from "../../../api/item.ts";
 import { rangeAfter } from "../../../api/listing.ts";
 import { keysIn, type Operation, type OperationResult } from "../../../api/transaction.ts";
@@ -14,9 +16,8 @@ import type { KeyRange } from "../../../call/range.ts";
 import { hasCode } from "../../../support/thrown.ts";
 import { retryPauseMs } from "../../../tasks/requests.ts";
 import type { TaskContext } from "../../../tasks/task.ts";
-import { countQueueKeys } from "../count-keys.ts";
 import { isFullDisk, type WorkerSpaceWatch } from "../monitors/space-watch.ts";
-import { despiteCompaction, type FullQueueContext } from "../orphans.ts";
+import type { FullQueueContext } from "../orphans.ts";
 import { pagesOf } from "../removal.ts";
 import { applyEntries, type BatchContext, batchesInFlightMax, batchRepeatsMax } from "./batch.ts";
 import { never, RepeatKeys } from "./records.ts";
@@ -179,10 +180,8 @@ export class Ticker {
     const { runtime, clock, keys, task } = context;
     const { signal } = task;
     this.#auditAt = clock.monotonic() + auditPeriodMs;
-    const [rules, entries] = await despiteCompaction(async () => {
-      const { count, revision } = await countQueueKeys(context, keys.rules, { signal });
-      return [count, (await countQueueKeys(context, keys.entries, { revision, signal })).count];
-    });
+    const folders = [repeatRuleFolder, repeatEntryFolder];
+    const [rules, entries] = (await countFolders(runtime.link, context.layout.prefix, folders, { signal })).counts;
     if (rules === 0) this.#auditAt = never;
     if (rules === 0 || rules === entries) return;
     const indexed = new Set<string>();

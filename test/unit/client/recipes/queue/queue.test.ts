@@ -221,6 +221,19 @@ describe("a work queue", () => {
     expect(stage.requests.filter((request) => !request.startsWith("GET /count?"))).to.deep.equal([]);
   });
 
+  it("looks for departed workers and for repeats without an entry at the current revision only", async () => {
+    await stage.queue.add(1);
+    await stage.queue.repeat("r", "@daily", 2);
+    stage.requests.length = 0;
+    stage.hold();
+    await stage.settle();
+    const counted = stage.requests.filter((request) => request.startsWith("GET /count?")).map(decodeURIComponent);
+    expect([...new Set(counted)]).to.have.members([
+      "GET /count?prefix=balsa/queue/q/&folders=running/,held/&level=linearizable ",
+      "GET /count?prefix=balsa/queue/q/&folders=repeat/rule/,repeat/time/&level=linearizable ",
+    ]);
+  });
+
   it("commits the operations of `done` with the acknowledgement, and only once", async () => {
     await stage.queue.add(1);
     const { runs } = stage.hold();
