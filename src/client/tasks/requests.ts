@@ -20,6 +20,7 @@ import {
 import { type Call, isTransient } from "../call/call.ts";
 import { type ClusterLink, expectJson, expectStatus } from "../call/cluster-link.ts";
 import { checkTransaction } from "../check/transaction.ts";
+import { hasCode } from "../support/thrown.ts";
 import type { BufferedResponse } from "../transport/exchange.ts";
 
 const requestsMax = 8;
@@ -92,7 +93,10 @@ export class TaskRequests {
     }
   }
 
-  /** Repeats a write until the cluster accepts or rejects it, its signal fires, or the client closes. Never rejects. */
+  /**
+   * Repeats a write until the cluster accepts it or rejects it for good, its signal fires, or the client closes. Never
+   * rejects. It outlasts a full disk, because a key that stayed would block other tasks for as long as its lease lives.
+   */
   async cleanUp(request: Request): Promise<void> {
     const { link } = this;
     while (!link.closed) {
@@ -101,7 +105,7 @@ export class TaskRequests {
         if (response.status >= 400) expectStatus(response, 200);
         return;
       } catch (cause) {
-        if (request.signal?.aborted === true || !isTransient(cause)) return;
+        if (request.signal?.aborted === true || !(isTransient(cause) || hasCode(cause, "STORAGE_FULL"))) return;
       }
       await sleep(retryPauseMs, request.signal, { clock: link.clock, background: true });
     }

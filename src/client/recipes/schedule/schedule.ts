@@ -266,7 +266,8 @@ class Runner {
     let cleanup: Transaction | undefined = this.#cleanupOf(view, id);
     try {
       const claim = await this.#runtime.limit(() => this.#claim(view, record, { id, lease, signal }), signal);
-      if (claim === undefined) cleanup = undefined;
+      // A disk below its floor rejects a transaction with a put in either branch.
+      cleanup = claim && { ...cleanup, else: [] };
       if (claim === undefined || claim.isStale || signal.aborted || lease.lost.aborted) return false;
       await this.#run(task, claim, lease);
       return true;

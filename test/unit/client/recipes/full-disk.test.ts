@@ -86,6 +86,42 @@ describe("recipes on a full disk", () => {
     expect(await coordinator.shouldRun(`a:${stage.cluster.now.toISOString()}`)).to.equal(true);
   });
 
+  describe("below its floor", () => {
+    /** A singleton keeps the shared lease alive, so only the schedule can remove its key `running`. */
+    function startSchedule(onTick: () => unknown): void {
+      const { client } = stage.cluster;
+      client.singleton("a", ({ signal }) => new Promise((resolve) => signal.addEventListener("abort", resolve)));
+      client.schedule("a", "* * * * *", onTick, { catchUp: "1s", onError: (cause) => stage.errors.push(cause) });
+    }
+
+    it("end a schedule's run, report its next tick, and go on once there is space", async () => {
+      let ticks = 0;
+      startSchedule(() => ++ticks === 1 && stage.setFreeSpace("none"));
+      await stage.cluster.advance("150s");
+      expect([ticks, await stage.cluster.client.get("balsa/schedule/a/running")]).to.deep.equal([1, undefined]);
+      expect(stage.errors[0]).to.include(full);
+      stage.setFreeSpace("ample");
+      await stage.cluster.advance("1m");
+      expect(ticks).to.equal(2);
+    });
+
+    it("end a schedule's claim whose response was lost, once there is space", async () => {
+      let ticks = 0;
+      startSchedule(() => ++ticks);
+      stage.losesResponse = (request) => {
+        if (!request.includes('"put":{"key":"balsa/schedule/a/running"')) return false;
+        stage.setFreeSpace("none");
+        stage.losesResponse = () => false;
+        return true;
+      };
+      await stage.cluster.advance("90s");
+      expect(ticks).to.equal(0);
+      stage.setFreeSpace("ample");
+      await stage.cluster.advance("1m");
+      expect(ticks).to.equal(1);
+    });
+  });
+
   it("record a repeat's dropped tick and remove a repeat, but add a tick's item only once there is space", async () => {
     const queue = stage.cluster.client.queue<string>("q");
     const lastTickOf = async (id: string) =>
