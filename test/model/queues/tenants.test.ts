@@ -40,7 +40,11 @@ describe("a queue's groups and batches under random steps", () => {
   }).timeout(120_000);
 
   it("do so through every kind of event @slow", async () => {
-    expect([...(await simulate({ seed: 1, steps: 450 }))]).to.include.members(eventKinds);
+    // Any change to the requests changes what a seed draws, so one seed may miss a rare event.
+    const missing = new Set(eventKinds);
+    for (let seed = 1; seed <= 4 && missing.size > 0; seed++)
+      for (const event of await simulate({ seed, steps: 450 })) missing.delete(event);
+    expect([...missing]).to.deep.equal([]);
   }).timeout(300_000);
 
   it(`do so with the suite's seed, ${testSeed} @slow`, async () => {

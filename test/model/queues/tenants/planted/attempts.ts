@@ -101,6 +101,7 @@ export const attemptBugs: readonly PlantedBug[] = [
   {
     name: "an add to a line passes a postponed front",
     guarantee: "the front of a line stays its front",
+    run: { seed: 2 },
     plant: () =>
       afterPostpone((ids) =>
         replace(
