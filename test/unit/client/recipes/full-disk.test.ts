@@ -88,10 +88,10 @@ describe("recipes on a full disk", () => {
 
   describe("below its floor", () => {
     /** A singleton keeps the shared lease alive, so only the schedule can remove its key `running`. */
-    function startSchedule(onTick: () => unknown): void {
+    function startSchedule(onTick: () => unknown, catchUp = "1s"): void {
       const { client } = stage.cluster;
       client.singleton("a", ({ signal }) => new Promise((resolve) => signal.addEventListener("abort", resolve)));
-      client.schedule("a", "* * * * *", onTick, { catchUp: "1s", onError: (cause) => stage.errors.push(cause) });
+      client.schedule("a", "* * * * *", onTick, { catchUp, onError: (cause) => stage.errors.push(cause) });
     }
 
     it("end a schedule's run, report its next tick, and go on once there is space", async () => {
@@ -103,6 +103,32 @@ describe("recipes on a full disk", () => {
       stage.setFreeSpace("ample");
       await stage.cluster.advance("1m");
       expect(ticks).to.equal(2);
+    });
+
+    it("send no more requests in the tenth minute than in the second", async () => {
+      const { cluster } = stage;
+      const requestsIn = async (duration: string): Promise<number> => {
+        stage.requests = [];
+        await cluster.advance(duration);
+        return stage.requests.length;
+      };
+      startSchedule(() => undefined, "1m");
+      await stage.settle();
+      stage.setFreeSpace("none");
+      await cluster.advance("1m");
+      const early = await requestsIn("1m");
+      await cluster.advance("7m");
+      expect(await requestsIn("1m")).to.be.within(1, early * 1.1);
+    });
+
+    it("clean up nothing for a worker that could not register", async () => {
+      stage.hold();
+      await stage.settle();
+      stage.setFreeSpace("none");
+      stage.hold();
+      await stage.cluster.advance("10s");
+      expect(stage.errors[0]).to.include(full);
+      expect(stage.requests.filter((request) => request.includes('"delete"'))).to.deep.equal([]);
     });
 
     it("end a schedule's claim whose response was lost, once there is space", async () => {
