@@ -5,6 +5,8 @@
 
 import { textOf } from "../../base/bytes.ts";
 import { keysIn } from "../../client/api/transaction.ts";
+import { stayListed } from "../../client/recipes/registry.ts";
+import { hasCode } from "../../client/support/thrown.ts";
 import type { TaskRuntime } from "../../client/tasks/runtime.ts";
 import type { Task } from "../../client/tasks/task.ts";
 import { label } from "./bus.ts";
@@ -30,20 +32,13 @@ export class Registry {
   register(uid: string, onError: (cause: unknown) => void): ServerRegistration {
     const key = `${this.#prefix}${uid}`;
     const { promise: written, resolve: markWritten } = Promise.withResolvers<void>();
-    const task = this.#runtime.start(label, { onError }, async (context) => {
-      const { signal } = context;
-      const share = await this.#runtime.lease(ttlMs, signal);
-      let isInDoubt = true;
-      try {
-        const put = { key, value: "", lease: share.id };
-        await this.#runtime.txn({ then: [{ put }] }, { signal, cluster: share.cluster });
-        isInDoubt = false;
-        markWritten();
-        await context.sleep(Number.POSITIVE_INFINITY, share.lost);
-      } finally {
-        await share.release({ then: [{ delete: { key } }] }, { isInDoubt });
-      }
-    });
+    const registration = { key, value: "", ttlMs, onListed: markWritten, onFailure: () => false };
+    const task = this.#runtime.start(label, { onError }, (context) =>
+      stayListed(this.#runtime, context, registration).catch((cause: unknown) => {
+        // No message is lost with the lease, and the next attempt gets another.
+        if (!hasCode(cause, "LEASE_NOT_FOUND")) throw cause;
+      }),
+    );
     const stop = (): Promise<void> => {
       markWritten();
       return task.stop();

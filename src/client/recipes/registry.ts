@@ -61,7 +61,7 @@ export async function discover<T>(runtime: TaskRuntime, service: string): Promis
 }
 
 /** Keeps the key for as long as one lease lasts. Only a stop deletes it: a cleanup could hit a later put. */
-async function stayListed(runtime: TaskRuntime, task: TaskContext, registration: Registration): Promise<void> {
+export async function stayListed(runtime: TaskRuntime, task: TaskContext, registration: Registration): Promise<void> {
   const lease = await runtime.lease(registration.ttlMs, task.signal);
   const turn = task.turn(lease);
   const { signal } = turn;
