@@ -8,6 +8,7 @@ import { onAbort } from "../../base/async/abort.ts";
 import type { ClockTimer } from "../../base/async/clock.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { formatValue } from "../../base/errors/format-value.ts";
+import type { Transaction } from "../api/transaction.ts";
 import { isNotApplied } from "../call/call.ts";
 import { runCallSync } from "../support/call-error.ts";
 import { abortError } from "../tasks/abort-error.ts";
@@ -43,11 +44,12 @@ async function compete(
   const { signal } = turn;
   candidates += 1;
   const key = `${prefix}${lease.id}-${candidates}`;
+  let cleanup: Transaction | undefined = { then: [{ delete: { key } }] };
   let isInDoubt = true;
   try {
     const put = { key, value: runtime.link.holderTag, lease: lease.id };
     await runtime.txn({ then: [{ put }] }, { signal, cluster: lease.cluster }).catch((cause: unknown) => {
-      isInDoubt = !isNotApplied(cause);
+      if (isNotApplied(cause)) cleanup = undefined;
       if (cause instanceof BalsaError && cause.code === "LEASE_NOT_FOUND") lease.markLost();
       throw cause;
     });
@@ -55,7 +57,7 @@ async function compete(
     await takeTurn(task, turn, await runtime.mirror(task, { prefix }, signal), { key, run });
   } finally {
     turn.abort(abortError("the turn has ended"));
-    await lease.release({ then: [{ delete: { key } }] }, { isInDoubt });
+    await lease.release(cleanup, { isInDoubt });
   }
 }
 

@@ -121,11 +121,13 @@ describe("recipes on a full disk", () => {
       expect(await requestsIn("1m")).to.be.within(1, early * 1.1);
     });
 
-    it("clean up nothing for a worker that could not register", async () => {
+    it("clean up nothing for a worker or singleton that could not register", async () => {
       stage.hold();
+      startSchedule(() => undefined);
       await stage.settle();
       stage.setFreeSpace("none");
       stage.hold();
+      stage.cluster.client.singleton("b", () => undefined, { onError: (cause) => stage.errors.push(cause) });
       await stage.cluster.advance("10s");
       expect(stage.errors[0]).to.include(full);
       expect(stage.requests.filter((request) => request.includes('"delete"'))).to.deep.equal([]);
