@@ -32,7 +32,8 @@ export class Registry {
   register(uid: string, onError: (cause: unknown) => void): ServerRegistration {
     const key = `${this.#prefix}${uid}`;
     const { promise: written, resolve: markWritten } = Promise.withResolvers<void>();
-    const registration = { key, value: "", ttlMs, onListed: markWritten, onFailure: () => false };
+    // A watch would report its shortage to `onError`, which warns of lost messages.
+    const registration = { key, value: "", ttlMs, isWatched: false, onListed: markWritten, onFailure: () => false };
     const task = this.#runtime.start(label, { onError }, (context) =>
       stayListed(this.#runtime, context, registration).catch((cause: unknown) => {
         // No message is lost with the lease, and the next attempt gets another.

@@ -20,6 +20,8 @@ interface Registration {
   readonly key: string;
   readonly value: string;
   readonly ttlMs: number;
+  /** Whether a deleted key is put again at once. Otherwise that happens only after the loss of its lease. */
+  readonly isWatched: boolean;
   readonly onListed: () => void;
   /** Returns true if the caller of `register` gets the error, which ends the task. */
   readonly onFailure: (cause: unknown) => boolean;
@@ -47,7 +49,7 @@ export async function register(
       reject(runtime.link.closed ? new BalsaError("UNREACHABLE", "this client is closed") : cause);
       return true;
     };
-    const registration = { key, value: text, ttlMs, onListed, onFailure };
+    const registration = { key, value: text, ttlMs, isWatched: true, onListed, onFailure };
     const started = runtime.start(`register(${formatValue(service)})`, options, (task) =>
       stayListed(runtime, task, registration).catch((cause: unknown) => {
         if (!onFailure(cause)) throw cause;
@@ -74,7 +76,7 @@ export async function stayListed(runtime: TaskRuntime, task: TaskContext, regist
           throw cause;
         });
         registration.onListed();
-        await untilUnlisted(runtime, task, registration.key, lease, signal);
+        await untilUnlisted(runtime, task, registration, lease, signal);
       } catch (cause) {
         if (cause instanceof BalsaError && cause.code === "LEASE_NOT_FOUND") lease.markLost();
         if (signal.aborted || registration.onFailure(cause)) throw cause;
@@ -97,15 +99,15 @@ async function put(runtime: TaskRuntime, { key, value }: Registration, lease: Le
 async function untilUnlisted(
   runtime: TaskRuntime,
   task: TaskContext,
-  key: string,
+  { key, isWatched }: Registration,
   lease: LeaseShare,
   signal: AbortSignal,
 ): Promise<void> {
   try {
-    await runtime.untilKey(task, key, (item) => item?.lease !== lease.id, signal);
+    if (isWatched) return await runtime.untilKey(task, key, (item) => item?.lease !== lease.id, signal);
   } catch (cause) {
-    if (!(cause instanceof BalsaError && cause.code === "FORBIDDEN")) throw cause;
     // A token that may only write cannot see the key, and relies on the lease alone.
-    await new Promise<void>((resolve) => onAbort(signal, resolve));
+    if (!(cause instanceof BalsaError && cause.code === "FORBIDDEN")) throw cause;
   }
+  await new Promise<void>((resolve) => onAbort(signal, resolve));
 }

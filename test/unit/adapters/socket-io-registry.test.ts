@@ -31,6 +31,7 @@ describe("the registry of Socket.IO servers", () => {
     await client.leases.revoke(item?.lease ?? "");
     await stage.cluster.advance("10s");
     expect([await registry.list(signal), stage.errors]).to.deep.equal([["a"], []]);
+    expect(stage.requests.filter((request) => request.includes("/watch"))).to.deep.equal([]);
     await registration.stop();
     expect(await registry.list(signal)).to.deep.equal([]);
   });
