@@ -199,14 +199,7 @@ export class Dispatcher {
           const ticket = new CallbackTicket(({ kind }) => resolve(kind === "readable"));
           this.backend.submit(ticket, linearizableRead, request.startedAtMs + timeoutMs);
         }),
-      propose: (overdueKeys) =>
-        this.submit(
-          call,
-          overdueKeys.length === 0 ? write : { ...write, overdueKeys },
-          timeoutMs,
-          deliverApplied,
-          onApplied,
-        ),
+      propose: (fields) => this.submit(call, { ...write, ...fields }, timeoutMs, deliverApplied, onApplied),
       fail: (error) => this.fail(request, error),
     });
   }

@@ -133,7 +133,8 @@ by default, and may be 0 or negative. A missing key counts as 0.
 
   "POST /txn": `
 To require that a listing is unchanged, compare its range with its length as \`count\`, its revision as
-\`modRevisionMax\`, and any \`Balsa-Expired-By\` as \`expiredBy\`.
+\`modRevisionMax\`, and any \`Balsa-Expired-By\` as \`expiredBy\`. In a transaction that writes, the keys
+that expire by then are deleted first, if the leader's clock has passed them. While one remains, the compare fails.
 
 A put's result has the \`lease\` that its \`ttl\` granted, and a get's result is \`null\` if the key does not
 exist. Each operation sees the changes of those before it, and no path through the branches may change a

@@ -3,12 +3,14 @@
  * Finds the overdue keys in the ranges that a writing transaction reads, before it is proposed. The state machine has no
  * wall clock, so it cannot leave them out: ingress has them deleted first, like the keys that a write names.
  *
- * The gate reads this node's state, so it misses keys that the node has not applied yet.
+ * The gate reads this node's state, so it misses keys that the node has not applied yet. The leader may also decline.
+ * A compare that would leave out such a key fails (`hiding-compares.ts`).
  *
  * Later writes wait for the search, so the ranges of recipes are exempt.
  */
 
 import { isDeepStrictEqual } from "node:util";
+import type { IngressRequest } from "../../../actors/ingress/request.ts";
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import { reservedPrefix } from "../../../base/recipe-keys.ts";
 import type { Operation } from "../../../kv/command.ts";
@@ -19,6 +21,7 @@ import { isInRange, rangeOfPrefix, type Transaction, type TransactionOperation }
 import type { Backend } from "../backend.ts";
 import { compareEnds } from "./counts.ts";
 import { type DueKeys, dueKeysBacklog, overdueTimeOf } from "./due-keys.ts";
+import { hidingComparesOf, withoutHiddenKeys } from "./hiding-compares.ts";
 
 const step = { rowsMax: 128, bytesMax: 128 * 1024 };
 const recipeKeys = rangeOfPrefix(Buffer.from(reservedPrefix));
@@ -36,12 +39,22 @@ interface Backlog {
   readonly added: number;
 }
 
+interface Search {
+  readonly keys: readonly Uint8Array[];
+  /** The revision at which the compared ranges had no further key that expires by `time`. -1 if there may be more. */
+  readonly completeAt: number;
+  readonly time: number;
+}
+
+/** What the gate changes in a write. */
+export type GatedFields = Pick<IngressRequest & { kind: "write" }, "operation" | "overdue">;
+
 export interface RangeWrite {
   readonly operation: Operation;
   readonly request: { readonly isOpen: boolean };
   /** Resolves to whether the leader has granted a read index in time. */
   confirmLeader(): Promise<boolean>;
-  propose(overdueKeys: readonly Uint8Array[]): void;
+  propose(fields: GatedFields): void;
   fail(error: unknown): void;
 }
 
@@ -75,9 +88,9 @@ export class OverdueGate {
     this.waiting++;
     this.#last = this.#last.then(async () => {
       try {
-        const reads = operation.kind === "txn" && request.isOpen ? readsOf(operation.transaction) : [];
-        const keys = reads.length === 0 ? [] : await this.#overdueKeys(reads, write);
-        if (request.isOpen) write.propose(keys);
+        const fields =
+          operation.kind === "txn" && request.isOpen ? await this.#prepare(operation, write) : { operation };
+        if (request.isOpen) write.propose(fields);
       } catch (error) {
         write.fail(error);
       }
@@ -86,27 +99,45 @@ export class OverdueGate {
     });
   }
 
+  async #prepare(operation: Operation & { kind: "txn" }, write: RangeWrite): Promise<GatedFields> {
+    const reads = readsOf(operation.transaction);
+    if (reads.length === 0) return { operation };
+    const hiding = hidingComparesOf(operation.transaction);
+    // The listing may come from a node whose clock is ahead of this one's.
+    const latest = Math.max(Math.floor(this.#clock.now()), ...hiding.map(({ expiredBy }) => expiredBy));
+    const { keys, completeAt, time } = await this.#overdueKeys(reads, latest, write);
+    const areDeleted =
+      keys.length === 0 && hiding.every((compare) => compare.modRevisionMax <= completeAt && compare.expiredBy <= time);
+    return {
+      operation: { ...operation, transaction: withoutHiddenKeys(operation.transaction, areDeleted) },
+      ...(keys.length > 0 && { overdue: { keys, time } }),
+    };
+  }
+
   /** Throws OVERLOADED for a backlog, whose deletion would delay all later writes. */
-  async #overdueKeys(reads: readonly RangeRead[], write: RangeWrite): Promise<readonly Uint8Array[]> {
+  async #overdueKeys(reads: readonly RangeRead[], time: number, write: RangeWrite): Promise<Search> {
     // Otherwise each transaction of a crowd would hold up all other writes for two scans and a round trip.
     if (this.#backlog !== null && meets(reads, this.#backlog)) throw new BalsaError("OVERLOADED", backlogDetail);
-    const now = Math.floor(this.#clock.now());
-    const keys = await this.#find(reads, now);
-    if (keys.length <= dueKeysBacklog) return keys;
-    // If only this node's clock is ahead, the leader will never delete them, and a retry would fail again.
-    const confirmed = (await write.confirmLeader()) ? await this.#find(reads, overdueTimeOf(this.#backend, now)) : keys;
-    if (confirmed.length <= dueKeysBacklog) return confirmed;
-    this.#backlog = { keys: confirmed, reads, added: this.#added };
+    const found = await this.#find(reads, time);
+    if (found.keys.length <= dueKeysBacklog) return found;
+    // If `time` is ahead of the leader's clock, the leader will not delete them, and a retry would fail again.
+    const confirmed = (await write.confirmLeader())
+      ? await this.#find(reads, overdueTimeOf(this.#backend, time))
+      : found;
+    if (confirmed.keys.length <= dueKeysBacklog) return confirmed;
+    this.#backlog = { keys: confirmed.keys, reads, added: this.#added };
     throw new BalsaError("OVERLOADED", backlogDetail);
   }
 
-  async #find(reads: readonly RangeRead[], time: number): Promise<readonly Uint8Array[]> {
+  async #find(reads: readonly RangeRead[], time: number): Promise<Search> {
     let view: ReadView | undefined;
     try {
       view = this.#backend.view()?.readView();
-      if (view === undefined) return [];
-      const overdue = await this.#dueKeys.expiredBy(view, time);
-      return overdue?.filter((key) => isRead(key, reads)) ?? (await scan(view, reads, time));
+      if (view === undefined) return { keys: [], completeAt: -1, time };
+      // A time that a caller has chosen must not fill the cache, which all counts and transactions share.
+      const overdue = time > this.#clock.now() ? undefined : await this.#dueKeys.expiredBy(view, time);
+      if (overdue === undefined) return await scan(view, reads, time);
+      return { keys: overdue.filter((key) => isRead(key, reads)), completeAt: view.revision, time };
     } catch (error) {
       if (!(error instanceof ReadViewClosedError)) throw error;
       throw new BalsaError("TOO_STALE", "the state of this node was replaced while it was read; try again");
@@ -146,12 +177,14 @@ function isOfRecipes({ from, to }: KeyRange): boolean {
 }
 
 /** The expired keys that the reads would meet before their limits. Stops above `dueKeysBacklog`. */
-async function scan(view: ReadView, reads: readonly RangeRead[], time: number): Promise<readonly Uint8Array[]> {
+async function scan(view: ReadView, reads: readonly RangeRead[], time: number): Promise<Search> {
   const expired: Uint8Array[] = [];
-  for (const { range, order, limit } of reads) {
+  let completeAt = view.revision;
+  for (const { range, order, limit, isCompare } of reads) {
+    let isDone = false;
     const cursor = view.range({ range, order, revision: view.revision, values: false });
     try {
-      for (let live = 0, isDone = false; !isDone && live <= limit && expired.length <= dueKeysBacklog;) {
+      for (let live = 0; !isDone && live <= limit && expired.length <= dueKeysBacklog;) {
         const { items, done } = await cursor.next(step);
         for (const { key, expiresAt = Number.POSITIVE_INFINITY } of items) {
           if (expiresAt <= time) expired.push(key);
@@ -162,6 +195,7 @@ async function scan(view: ReadView, reads: readonly RangeRead[], time: number): 
     } finally {
       await cursor.close();
     }
+    if (isCompare && !isDone) completeAt = -1;
   }
-  return expired;
+  return { keys: expired, completeAt, time };
 }

@@ -191,12 +191,11 @@ describe("the compare of a range", () => {
     const expiredBy = Number(stage.cluster.now) + 5_000;
     await client.put("r/a", "");
     const { revision } = await client.put("r/b", "", { expires: new Date(expiredBy) });
-    const transaction = {
-      if: [{ range, count: 1, modRevisionMax: revision, expiredBy }],
-      then: [{ delete: { key: "r/a" } }],
-    };
-    expect(await client.txn(transaction)).to.include({ succeeded: true });
-    expect(await client.txn(transaction)).to.include({ succeeded: false });
+    const compares = [{ range, count: 1, modRevisionMax: revision, expiredBy }];
+    expect(await client.txn({ if: compares })).to.include({ succeeded: true });
+    await client.delete("r/a");
+    for (const then of [[], [{ put: { key: "a", value: "" } }]])
+      expect(await client.txn({ if: compares, then })).to.include({ succeeded: false });
   });
 
   it("is rejected above 10 000 keys in all branches, and without its numbers", async () => {

@@ -9,9 +9,10 @@ import { type AddressInfo, connect } from "node:net";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { StoreCache } from "../../../../../src/adapters/cache/index.ts";
-import { keysIn } from "../../../../../src/client/api/transaction.ts";
+import { hasSucceeded, keysIn } from "../../../../../src/client/api/transaction.ts";
 import { BalsaClient, textOf } from "../../../../../src/client/index.ts";
 import { dueKeysBacklog } from "../../../../../src/server/service/ranges/due-keys.ts";
+import { encodeCommand } from "../../../../../src/storage/format/command.ts";
 import { sendRequest } from "../../../../support/server/client.ts";
 import { FakeNode } from "../../../../support/server/fake-node.ts";
 import { until, untilTrue } from "../../../../support/until.ts";
@@ -96,6 +97,64 @@ describe("a range with overdue keys", () => {
     const compares = [{ range, count: 2, modRevisionMax: 1 }];
     expect([(await client.txn({ if: compares })).succeeded, deletions()]).to.deep.equal([true, 0]);
     expect(await client.txn({ if: compares, then: [{ delete: { key: "a" } }] })).to.include({ succeeded: true });
+  });
+
+  describe("in a compare that leaves out keys which this node's clock has not passed", () => {
+    const seats = { prefix: "seats/" };
+    const expiry = new Date("2998-01-01");
+    const stored = (): Promise<number> => client.count(seats, { level: "stale" });
+
+    /** The leader deletes the requested keys that expire by `time`. */
+    function expireBy(time: Date): void {
+      node.onMessage = (message) => {
+        if (message.kind !== "expireRequest") return false;
+        const operation = { kind: "keysExpire", wallTime: time.getTime(), keys: message.keys } as const;
+        const command = encodeCommand({ origin: 0, sequence: Number.MAX_SAFE_INTEGER, operation });
+        node.applyNow({ kind: "propose", proposalId: 0, commands: [command] });
+        return false;
+      };
+    }
+
+    // With 1024 compares, the transaction has no capacity for a further one.
+    for (const compares of [1, 1024]) {
+      const absent = { key: "absent", target: "version", op: "=", operand: 0 } as const;
+      const commits = async (count: number, modRevisionMax = 2): Promise<boolean> => {
+        const compare = { range: seats, count, modRevisionMax, expiredBy: expiry.getTime() };
+        const inner = { if: [...Array(compares - 1).fill(absent), compare], then: [{ delete: { key: "a" } }] };
+        return hasSucceeded((await client.txn({ then: [{ txn: inner }] })).results?.[0]);
+      };
+
+      it(`has the leader delete them before a write commits, with ${compares} compares`, async () => {
+        await put({ "seats/ada": undefined, "seats/bob": expiry });
+        expireBy(expiry);
+        expect([await commits(1), await stored(), await commits(1)]).to.deep.equal([compares === 1, 1, true]);
+      });
+
+      it(`fails, and deletes nothing, if the leader's clock has not passed them, with ${compares} compares`, async () => {
+        await put({ "seats/ada": undefined, "seats/bob": expiry });
+        expect([await commits(1), await stored()]).to.deep.equal([false, 2]);
+        await client.delete("seats/ada");
+        expect([await commits(1), await commits(0), await stored()]).to.deep.equal([false, false, 1]);
+      });
+
+      for (const listedAt of [2, 3])
+        it(`fails if one is applied after the search, with ${compares} compares of revision ${listedAt}`, async () => {
+          await put({ "seats/ada": undefined });
+          const key = Buffer.from("seats/bob");
+          const bob = { kind: "put", key, value: key, leaseId: 0, ttlMs: 0, expiresAt: expiry.getTime() } as const;
+          const success = [
+            bob,
+            ...(listedAt === 3 ? [{ kind: "delete", key: Buffer.from("seats/ada") } as const] : []),
+          ];
+          const operation = { kind: "txn", transaction: { compares: [], success, failure: [] } } as const;
+          node.onMessage = ({ kind }) => {
+            const command = encodeCommand({ origin: 0, sequence: Number.MAX_SAFE_INTEGER, operation });
+            if (kind === "propose") node.applyNow({ kind: "propose", proposalId: 0, commands: [command] });
+            return false;
+          };
+          expect(await commits(1, listedAt)).to.equal(false);
+        });
+    }
   });
 
   it("keeps a key that only the leader's clock has passed", async () => {
