@@ -7,6 +7,7 @@ import { isHeader, templateOf } from "../../../src/server/http/openapi/document.
 import { type MediaSchemas, operations } from "../../../src/server/http/openapi/operations.ts";
 import { everyEndpoint } from "../../../src/server/http/routes.ts";
 import { type Field, samples } from "../../model/fuzz/boundary-requests.ts";
+import { FakeNode } from "../../support/server/fake-node.ts";
 
 interface Described {
   readonly operationId: string;
@@ -110,6 +111,20 @@ describe("/openapi.json", () => {
     expect([...successes])
       .to.have.length.above(30)
       .and.include.members(["POST /txn", "POST /session", "POST /queue/:id/items", "GET /queue/:id/items"]);
+  });
+
+  it("describes the headers with which the node of a single app demands its token", async () => {
+    const single = await FakeNode.start({ tokens: "required", privateDirectory: "/data" });
+    try {
+      const { headers } = await fetch(`http://127.0.0.1:${single.port}/status`);
+      for (const name of ["WWW-Authenticate", "Balsa-Directory"]) {
+        expect(headers.has(name), name).to.equal(true);
+        expect(document.components).to.have.nested.property(`responses.Problem.headers.${name}`);
+      }
+      expectHeadersDescribed("GET /whoami", await fetch(`http://127.0.0.1:${single.port}/whoami`));
+    } finally {
+      await single.stop();
+    }
   });
 
   it("has redirect and its response wherever the node takes it", async () => {

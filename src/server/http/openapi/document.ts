@@ -46,7 +46,14 @@ export function openApiDocument(endpoints: readonly ListedEndpoint[]): object {
         Redirect: { description: "With redirect: another node leads", headers: headersOf(["Location"]) },
         Problem: {
           description: "An error",
-          headers: headersOf(["Balsa-Cluster-Id", "Balsa-Revision", "ETag", "Retry-After"]),
+          headers: headersOf([
+            "Balsa-Cluster-Id",
+            "Balsa-Revision",
+            "ETag",
+            "Retry-After",
+            "WWW-Authenticate",
+            "Balsa-Directory",
+          ]),
           content: contentOf({ [problemType]: ref("Problem") }),
         },
       },

@@ -298,7 +298,11 @@ export const operations: Readonly<Record<string, ApiOperation>> = {
     responses: { 201: json(ref("Token")) },
   },
   "DELETE /token/:id": { summary: "Revoke a token", responses: { 204: {} } },
-  "GET /whoami": { summary: "Identify the caller", responses: { 200: json(ref("Identity")) } },
+  "GET /whoami": {
+    summary: "Identify the caller",
+    headers: ["Balsa-Directory"],
+    responses: { 200: json(ref("Identity")) },
+  },
   "GET /_geecache/*": {
     summary: "Read a cached value",
     headers: revision,

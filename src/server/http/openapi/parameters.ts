@@ -76,6 +76,11 @@ export const responseHeaders: Readonly<Record<string, Parameter>> = {
   Location: [text, "The URL of what was created, or of the request at the leader"],
   "Content-Range": [text, "The part of the value that the body has"],
   "Retry-After": [integer, "The seconds to wait before a retry"],
+  "WWW-Authenticate": [text, 'With 401: Bearer realm="balsa"'],
+  "Balsa-Directory": [
+    text,
+    "From the node of a single app, to a request without credentials: the percent-encoded directory that has auto/token",
+  ],
   "Balsa-Revision": [integer, "The store's revision at which the request was served"],
   "Balsa-Age-Ms": [integer, "After a stale read: an upper bound on the state's age"],
   "Balsa-Expires": [time, "When the key is deleted, if it has an expiry"],
