@@ -20,6 +20,7 @@ import { localUrl } from "../cluster/options/addresses.ts";
 import { chooseLocalHost } from "../cluster/options/local-address.ts";
 import type { NodeOptions } from "../cluster/options/options.ts";
 import { parseRecoveryOrder, recoveryDenied } from "../server/http/admin/status.ts";
+import { noBodyDetail } from "../server/http/exchange/body.ts";
 import { errorCode } from "../storage/disk/files.ts";
 import { statusPath } from "./polls.ts";
 
@@ -61,7 +62,7 @@ export class StatusServer {
     assert(address !== null, "the addresses of an instance are validated");
     await chooseLocalHost([http]);
     const tls = this.#credentials.of("http");
-    const server = new MainServer(this.#options, tls, (request) => this.#replyTo(request), this.#peerCas);
+    const server = new MainServer(this.#options, tls, this.#replyTo.bind(this), this.#peerCas);
     if (isTestRunner()) server.unref();
     await server.listen(address).catch((cause: unknown) => {
       throw new StartError(`http ${http} cannot be used: ${errorCode(cause)}`, { cause });
@@ -104,7 +105,7 @@ export class StatusServer {
     return peer.mode === "off" ? "" : (peer.credentials.ca ?? "");
   }
 
-  #replyTo(request: IncomingMessage): Reply {
+  #replyTo(request: IncomingMessage, hasBody: boolean): Reply {
     const path = readPathOf(request);
     if (path === "/livez") return json(200, { live: true });
     if (path === "/readyz") {
@@ -113,7 +114,8 @@ export class StatusServer {
       return waitsFor === null ? json(200, { ready: true }) : json(503, { ready: false, checks });
     }
     const [target, query = ""] = (request.url ?? "").split("?");
-    if (request.method === "POST" && target === "/cluster/recover") return this.#requestRecovery(request, query);
+    if (request.method === "POST" && target === "/cluster/recover")
+      return this.#requestRecovery(request, query, hasBody);
     if (path !== statusPath) return problem("NO_LEADER", "this instance runs no node now: try another one");
     // Tokens are stored in the state, so only a certificate can be verified here.
     const { socket } = request;
@@ -132,9 +134,10 @@ export class StatusServer {
     return { ...problem("UNAUTHENTICATED", tokenAdvice(directory)), header: directoryHeaderOf(directory) };
   }
 
-  #requestRecovery(request: IncomingMessage, query: string): Reply {
+  #requestRecovery(request: IncomingMessage, query: string, hasBody: boolean): Reply {
     const { tokens = "off" } = this.#options;
     if (tokens !== "off" && !this.#isOwner(request)) return problem("FORBIDDEN", recoveryDenied);
+    if (hasBody) return problem("BAD_REQUEST", noBodyDetail("its parameters go into the query"));
     this.#recovery?.onRequest(parseRecoveryOrder(query));
     return json(202, {});
   }

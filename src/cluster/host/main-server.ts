@@ -8,12 +8,14 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import type { Socket } from "node:net";
 import type { TlsOptions } from "node:tls";
 import type { Address } from "../../base/address/address.ts";
+import { ByteBudget } from "../../base/async/byte-budget.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { type ErrorCode, errorKinds } from "../../base/errors/codes.ts";
 import { loggerOf } from "../../base/logger.ts";
 import type { Credentials } from "../../base/tls/credentials.ts";
 import type { PortTls } from "../../base/tls/mode.ts";
 import { onFirstByte, SecureServer } from "../../base/tls/secure-server.ts";
+import { announcesBody, countsAsNoBody, noBodyBytesMax, readBody } from "../../server/http/exchange/body.ts";
 import { problemBody, problemType, rawProblem } from "../../server/http/exchange/problem.ts";
 import { ExtraListeners } from "../../server/listener/extra-listeners.ts";
 import { Guard } from "../../server/listener/guard.ts";
@@ -36,8 +38,11 @@ export interface Reply {
   readonly keepAlive?: boolean;
 }
 
+/** Gets the admitted requests, and may throw a BalsaError. No route of this server takes a body. */
+type ReplyTo = (request: IncomingMessage, hasBody: boolean) => Reply;
+
 export class MainServer {
-  readonly #replyTo: (request: IncomingMessage) => Reply;
+  readonly #replyTo: ReplyTo;
   readonly #guard: Guard;
   readonly #server: Server;
   readonly #extra: ExtraListeners;
@@ -46,8 +51,8 @@ export class MainServer {
   /** The timer that closes a connection, by the socket that its requests arrive on. */
   readonly #timers = new WeakMap<Socket, NodeJS.Timeout>();
 
-  /** `replyTo` gets the admitted requests, and may throw a BalsaError. With `clientCas`, TLS asks for a certificate. */
-  constructor(options: NodeOptions, tls: PortTls, replyTo: (request: IncomingMessage) => Reply, clientCas = "") {
+  /** With `clientCas`, TLS asks for a certificate. */
+  constructor(options: NodeOptions, tls: PortTls, replyTo: ReplyTo, clientCas = "") {
     this.#replyTo = replyTo;
     const advertised = addressesOf(options).httpAdvertise.replace(/:\d+$/, "");
     const { allowedHosts, corsOrigins } = options;
@@ -119,17 +124,24 @@ export class MainServer {
   }
 
   #onRequest(request: IncomingMessage, response: ServerResponse): void {
-    const { status, type, body, header, keepAlive = false } = this.#guardedReply(request);
+    const reply = (hasBody: boolean): void => this.#send(request, response, this.#guardedReply(request, hasBody));
+    if (!announcesBody(request)) return reply(false);
+    const onBody = (body: Uint8Array): void => reply(!countsAsNoBody(body));
+    readBody(request, noBodyBytesMax, new ByteBudget(noBodyBytesMax), onBody, () => reply(true));
+  }
+
+  #send(request: IncomingMessage, response: ServerResponse, reply: Reply): void {
+    const { status, type, body, header, keepAlive = false } = reply;
     if (keepAlive) clearTimeout(this.#timers.get(request.socket));
     const headers = { "Content-Type": type, "Cache-Control": "no-store", ...(!keepAlive && { Connection: "close" }) };
     if (header !== undefined) response.setHeader(...header);
     response.writeHead(status, headers).end(body);
   }
 
-  #guardedReply(request: IncomingMessage): Reply {
+  #guardedReply(request: IncomingMessage, hasBody: boolean): Reply {
     try {
       this.#guard.admit(request);
-      return this.#replyTo(request);
+      return this.#replyTo(request, hasBody);
     } catch (error) {
       if (error instanceof BalsaError) return problem(error.code, error.message);
       throw error;

@@ -4,9 +4,20 @@
  */
 
 import { ByteBudget } from "../../base/async/byte-budget.ts";
+import type { ErrorCode } from "../../base/errors/codes.ts";
 import type { Call } from "../service/auth/access.ts";
 import type { Service } from "../service/service.ts";
-import { checkDeclaredLength, readBody, requireIdentity } from "./exchange/body.ts";
+import {
+  announcesBody,
+  checkDeclaredLength,
+  countsAsNoBody,
+  declaredLength,
+  drain,
+  noBodyBytesMax,
+  noBodyDetail,
+  readBody,
+  requireIdentity,
+} from "./exchange/body.ts";
 import type { Exchange } from "./exchange/exchange.ts";
 import type { HttpOptions } from "./exchange/options.ts";
 
@@ -54,6 +65,34 @@ export class Context {
     this.service.assertOpen();
     requireIdentity(request);
     checkDeclaredLength(request, bytesMax);
+    this.#read(exchange, bytesMax, onBody, (code, detail) => exchange.reject(code, detail));
+  }
+
+  /**
+   * Calls `onNone` unless the request has a body, which gets BAD_REQUEST. Ignoring it would drop a condition or a bound
+   * that the sender relies on.
+   */
+  receiveNothing(exchange: Exchange, onNone: () => void, advice?: string): void {
+    if (!announcesBody(exchange.request)) return onNone();
+    const reject = (): void => exchange.reject("BAD_REQUEST", noBodyDetail(advice));
+    if (declaredLength(exchange.request) > noBodyBytesMax) {
+      drain(exchange.request);
+      return reject();
+    }
+    this.#read(
+      exchange,
+      noBodyBytesMax,
+      (body) => (countsAsNoBody(body) ? onNone() : reject()),
+      (code, detail) => (code === "VALUE_TOO_LARGE" ? reject() : exchange.reject(code, detail)),
+    );
+  }
+
+  #read(
+    exchange: Exchange,
+    bytesMax: number,
+    onBody: (body: Uint8Array) => void,
+    onRejected: (code: ErrorCode, detail: string) => void,
+  ): void {
     const onComplete = (body: Uint8Array, release: () => void): void => {
       if (exchange.responded) return release();
       exchange.receiving = false;
@@ -67,6 +106,6 @@ export class Context {
     };
     exchange.receiving = true;
     exchange.sendContinue();
-    readBody(request, bytesMax, this.#bodies, onComplete, (code, detail) => exchange.reject(code, detail));
+    readBody(exchange.request, bytesMax, this.#bodies, onComplete, onRejected);
   }
 }

@@ -16,7 +16,7 @@ import type { Exchange } from "./exchange/exchange.ts";
 import type { HttpRequest } from "./exchange/message.ts";
 import type { HttpOptions } from "./exchange/options.ts";
 import { type Scheme, Schemes } from "./guard/schemes.ts";
-import { findRoute, type GuardedEndpoint } from "./routes.ts";
+import { findRoute, type GuardedEndpoint, type OpenEndpoint } from "./routes.ts";
 
 export class Router {
   readonly #service: Service;
@@ -92,16 +92,19 @@ export class Router {
     const found = findRoute(path);
     if (found === undefined && this.#console?.serve(exchange, path) === true) return;
     if (found === undefined)
-      throw new BalsaError("ROUTE_NOT_FOUND", `there is nothing at this path; ${adviceOn(path)}`);
+      throw new BalsaError(
+        "ROUTE_NOT_FOUND",
+        `there is nothing at this path; ${adviceOn(path, this.#console !== undefined)}`,
+      );
     const { endpoints } = found.route;
     const endpoint = endpoints.get(method);
     if (endpoint === undefined) {
       const allowed = [...endpoints.keys()].join(", ");
       return exchange.reject("METHOD_NOT_ALLOWED", `this path takes ${allowed}`, ["Allow", allowed]);
     }
-    if (endpoint.scope === "none") return endpoint.handler(this.#context, exchange, query);
+    if (endpoint.scope === "none") return this.#onOpen(exchange, endpoint.handler, query);
     if (endpoint.withoutCredentials !== undefined && this.#service.auth.lacksCredentials(exchange))
-      return endpoint.withoutCredentials(this.#context, exchange, query);
+      return this.#onOpen(exchange, endpoint.withoutCredentials, query);
     if (privateDirectory !== undefined && this.#service.auth.lacksCredentials(exchange))
       return exchange.reject("UNAUTHENTICATED", tokenAdvice(privateDirectory), directoryHeaderOf(privateDirectory));
     const target = { path, query, id: found.id };
@@ -110,23 +113,34 @@ export class Router {
     this.#service.auth.authenticateLater(exchange, (lateCall) => this.#onCall(lateCall, endpoint, target));
   }
 
-  #onCall(call: ExchangeCall, { scope, handler }: GuardedEndpoint, target: Target): void {
+  #onOpen(exchange: Exchange, handler: OpenEndpoint["handler"], query: string): void {
+    this.#context.receiveNothing(exchange, () => handler(this.#context, exchange, query));
+  }
+
+  #onCall(call: ExchangeCall, { scope, handler, takesBody }: GuardedEndpoint, target: Target): void {
     const exchange = call.request;
     // 403 comes before any error in the query or the body.
     call.precheck(scope);
     if (this.#context.options.tokens === "required") identifyCluster(exchange, this.#clusterId);
     if (scope === "admin" && isAudited(exchange.request.method, target.path)) this.#audit.track(exchange);
-    handler(this.#context, call, target);
+    if (takesBody) handler(this.#context, call, target);
+    else this.#context.receiveNothing(exchange, () => handler(this.#context, call, target), adviceOnBody(target.path));
   }
 }
 
-function adviceOn(unknownPath: string): string {
+function adviceOn(unknownPath: string, hasConsole: boolean): string {
+  if (unknownPath === "/")
+    return `${hasConsole ? "the web console is at /ui, " : ""}the node's status is at /status, and keys are at /key/<key>`;
   if (/^\/healthz?\/?$/.test(unknownPath))
     return "/readyz reports whether this node can serve requests, and /livez whether it runs";
   if (unknownPath.startsWith("/watch/")) return "a watch is at /watch?prefix=<prefix> or /watch?key=<key>";
   if (unknownPath.startsWith("/queue"))
     return "the items of a queue are at /queue/<name>/items, with no / at the end, and %2F for a / in the name";
   return "keys are at /key/<key>, the items of a queue at /queue/<name>/items, members at /cluster/members";
+}
+
+function adviceOnBody(path: string): string | undefined {
+  return path.startsWith("/increment/") ? "the amount is in the query, as in ?by=5" : undefined;
 }
 
 /** True for every change, and for the one read that exports all data. */

@@ -53,22 +53,25 @@ import { runTransaction } from "./writes/transactions.ts";
 export interface GuardedEndpoint {
   readonly scope: AccessScope;
   readonly handler: (context: Context, call: ExchangeCall, target: Target) => void;
+  /** Whether the handler reads a body. Otherwise the router rejects one. */
+  readonly takesBody?: true;
   /** Responds, in place of a 401, to a request that needs credentials and has none. */
   readonly withoutCredentials?: OpenEndpoint["handler"];
 }
 
 /** Its requests are not authenticated. Without a call, its handler can use only the probes of the service. */
-interface OpenEndpoint {
+export interface OpenEndpoint {
   readonly scope: "none";
   readonly handler: (context: Context, exchange: Exchange, query: string) => void;
 }
 
 type Endpoint = GuardedEndpoint | OpenEndpoint;
 
-const open = (handler: OpenEndpoint["handler"]): Endpoint => ({ scope: "none", handler });
-const observe = (handler: GuardedEndpoint["handler"]): Endpoint => ({ scope: "observe", handler });
-const admin = (handler: GuardedEndpoint["handler"]): Endpoint => ({ scope: "admin", handler });
-const data = (handler: GuardedEndpoint["handler"]): Endpoint => ({ scope: "data", handler });
+const open = (handler: OpenEndpoint["handler"]): OpenEndpoint => ({ scope: "none", handler });
+const observe = (handler: GuardedEndpoint["handler"]): GuardedEndpoint => ({ scope: "observe", handler });
+const admin = (handler: GuardedEndpoint["handler"]): GuardedEndpoint => ({ scope: "admin", handler });
+const data = (handler: GuardedEndpoint["handler"]): GuardedEndpoint => ({ scope: "data", handler });
+const withBody = (endpoint: GuardedEndpoint): GuardedEndpoint => ({ ...endpoint, takesBody: true });
 
 interface RouteEntry {
   /** Every GET route also serves HEAD. */
@@ -82,31 +85,31 @@ interface RouteEntry {
 
 /** Keyed by path. `:id` matches one segment, and a trailing `/*` matches the rest, which may be empty. */
 const table: Readonly<Record<`/${string}`, RouteEntry>> = {
-  "/key/*": { methods: { GET: data(getKey), PUT: data(putKey), DELETE: data(deleteKey) } },
-  "/key": { methods: { POST: data(putKeys) } },
+  "/key/*": { methods: { GET: data(getKey), PUT: withBody(data(putKey)), DELETE: data(deleteKey) } },
+  "/key": { methods: { POST: withBody(data(putKeys)) } },
   "/keys": { methods: { GET: data(listKeys), DELETE: data(deleteRange) } },
   "/count": { methods: { GET: data(getKeyCounts) } },
   "/history": { methods: { GET: data(listHistory) } },
   "/increment/*": { methods: { POST: data(incrementKey) } },
-  "/txn": { methods: { POST: data(runTransaction) } },
-  "/queue/take": { methods: { POST: data(takeItems) } },
-  "/queue/:id/items": { methods: { GET: data(showItem), POST: data(addItem) } },
-  "/batch": { methods: { POST: data(runBatch) } },
-  "/compact": { methods: { POST: admin(compactHistory) } },
-  "/lease": { methods: { GET: data(listLeases), POST: data(grantLease) } },
+  "/txn": { methods: { POST: withBody(data(runTransaction)) } },
+  "/queue/take": { methods: { POST: withBody(data(takeItems)) } },
+  "/queue/:id/items": { methods: { GET: data(showItem), POST: withBody(data(addItem)) } },
+  "/batch": { methods: { POST: withBody(data(runBatch)) } },
+  "/compact": { methods: { POST: withBody(admin(compactHistory)) } },
+  "/lease": { methods: { GET: data(listLeases), POST: withBody(data(grantLease)) } },
   "/lease/:id": { methods: { GET: data(getLease), DELETE: data(revokeLease) } },
   "/lease/:id/keepalive": { methods: { POST: data(keepLeaseAlive) } },
   "/session": { methods: { POST: data(openWriteSession) } },
-  "/watch": { methods: { GET: data(watchKeys), POST: data(postWatch) } },
-  "/channel": { methods: { PUT: data(publishMessages), POST: data(subscribeToMessages) } },
-  "/join": { methods: { POST: admin(joinMember) } },
-  "/remove": { methods: { POST: admin(removeMember) } },
-  "/cluster/members": { methods: { GET: observe(getMembers), POST: admin(createMember) }, observes: true },
-  "/cluster/members/:id": { methods: { PATCH: admin(updateMember), DELETE: admin(deleteMember) } },
+  "/watch": { methods: { GET: data(watchKeys), POST: withBody(data(postWatch)) } },
+  "/channel": { methods: { PUT: withBody(data(publishMessages)), POST: withBody(data(subscribeToMessages)) } },
+  "/join": { methods: { POST: withBody(admin(joinMember)) } },
+  "/remove": { methods: { POST: withBody(admin(removeMember)) } },
+  "/cluster/members": { methods: { GET: observe(getMembers), POST: withBody(admin(createMember)) }, observes: true },
+  "/cluster/members/:id": { methods: { PATCH: withBody(admin(updateMember)), DELETE: admin(deleteMember) } },
   "/cluster/members/:id/promote": { methods: { POST: admin(promoteMember) } },
   "/cluster/endpoints": { methods: { GET: data(listEndpoints) } },
   "/cluster/status": { methods: { GET: observe(listStatuses) }, observes: true },
-  "/cluster/transfer": { methods: { POST: admin(transferLeadership) } },
+  "/cluster/transfer": { methods: { POST: withBody(admin(transferLeadership)) } },
   "/cluster/instance": { methods: { GET: observe(getInstance) }, observes: true },
   "/cluster/recover": { methods: { POST: admin(requestRecovery) } },
   "/cluster/fingerprint": { methods: { GET: open(getFingerprint) }, observes: true },
@@ -116,12 +119,12 @@ const table: Readonly<Record<`/${string}`, RouteEntry>> = {
   "/metrics": { methods: { GET: observe(getMetrics) }, observes: true },
   "/openapi.json": { methods: { GET: open(getOpenApi) } },
   "/snapshot": { methods: { GET: admin(getBackup) } },
-  "/token": { methods: { GET: admin(listTokens), POST: admin(createToken) } },
+  "/token": { methods: { GET: admin(listTokens), POST: withBody(admin(createToken)) } },
   "/token/:id": { methods: { DELETE: admin(revokeToken) } },
   "/whoami": { methods: { GET: { scope: "data", handler: getIdentity, withoutCredentials: getUnauthenticated } } },
   "/_geecache/*": { methods: { GET: data(getCacheValue), DELETE: data(invalidateCacheValue) } },
   "/cache": { methods: { GET: observe(listGroups) } },
-  "/cache/:id": { methods: { GET: observe(getGroup), PUT: admin(putGroup), DELETE: admin(deleteGroup) } },
+  "/cache/:id": { methods: { GET: observe(getGroup), PUT: withBody(admin(putGroup)), DELETE: admin(deleteGroup) } },
 };
 
 export interface Route {

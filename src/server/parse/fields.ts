@@ -29,7 +29,9 @@ export class Fields {
     const values = new Map<string, unknown>();
     for (const name of Object.keys(value)) {
       if (!allowed.includes(name))
-        throw invalidRequest(`${what} has the field ${quoteName(name)}, which is unknown there`);
+        throw invalidRequest(
+          `${what} has the field ${quoteName(name)}, which is unknown there; it takes ${allowed.join(", ")}`,
+        );
       values.set(name, (value as Record<string, unknown>)[name]);
     }
     return new Fields(values, what);

@@ -58,15 +58,11 @@ function textOf(body: Uint8Array): string {
   throw invalidRequest("the body is not JSON: it is UTF-16, and JSON is sent as UTF-8");
 }
 
-/** Accepts only an empty body or an empty object. */
-export function parseEmptyBody(body: Uint8Array): void {
-  if (body.length > 0) parseFields(body, []);
-}
-
 export function parseFields(body: Uint8Array, allowed: readonly string[]): ReadonlyMap<string, string> {
   const fields = new Map<string, string>();
   for (const [name, value] of Object.entries(parseJsonObject(body))) {
-    if (!allowed.includes(name)) throw invalidRequest(`the field ${quoteName(name)} is unknown here`);
+    if (!allowed.includes(name))
+      throw invalidRequest(`the field ${quoteName(name)} is unknown here; the body takes ${allowed.join(", ")}`);
     if (typeof value !== "string") throw invalidRequest(`the field ${name} is not a string`);
     fields.set(name, value);
   }

@@ -63,6 +63,17 @@ describe("the security of an instance", () => {
     expect(await statusesFor(credentials, clients)).to.deep.equal([200, 401]);
   });
 
+  it("starts no recovery whose parameters are in the body", async () => {
+    const http = `127.0.0.1:${await freePortRange(1)}`;
+    const server = new StatusServer(await optionsWith({ http }), { of: () => ({ mode: "off" }) }, () => expect.fail());
+    open.push(server);
+    await server.open();
+    const statuses = [];
+    for (const body of ["dead=127.0.0.1:1", "x".repeat(1_000), "{}", "null", ""])
+      statuses.push((await fetch(`http://${http}/cluster/recover`, { method: "POST", body })).status);
+    expect(statuses).to.deep.equal([400, 400, 202, 202, 202]);
+  });
+
   it("uses TLS with a secret, even if another process on its directory names plain endpoints", async () => {
     const endpoints = [`http://127.0.0.1:${await freePortRange(1)}`];
     const options = await optionsWith({ secret: newSecret() });

@@ -8,7 +8,7 @@ import { parseDialledAddress } from "../../../base/address/address.ts";
 import { isIncarnation, isNodeId } from "../../../base/address/node-id.ts";
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import { invalidRequest, quoteName } from "../../parse/fields.ts";
-import { parseEmptyBody, parseFields } from "../../parse/json-text.ts";
+import { parseFields } from "../../parse/json-text.ts";
 import type { Context, ExchangeCall, Target } from "../context.ts";
 import type { Exchange } from "../exchange/exchange.ts";
 import { validateTimeout } from "../exchange/header.ts";
@@ -50,11 +50,15 @@ export function removeMember(context: Context, call: ExchangeCall, { query }: Ta
 }
 
 export function deleteMember(context: Context, call: ExchangeCall, { id, query }: Target): void {
-  changeMember(context, call, query, withoutBody("remove", id), () => call.request.send(204, [], ""));
+  const nodeId = decodeMemberId(id);
+  validateChange(call.request, query);
+  submit(context, call, { kind: "remove", nodeId }, () => call.request.send(204, [], ""));
 }
 
 export function promoteMember(context: Context, call: ExchangeCall, { id, query }: Target): void {
-  changeMember(context, call, query, withoutBody("promote", id));
+  const nodeId = decodeMemberId(id);
+  validateChange(call.request, query);
+  submit(context, call, { kind: "promote", nodeId }, (result) => call.request.json(200, result));
 }
 
 export function updateMember(context: Context, call: ExchangeCall, { id, query }: Target): void {
@@ -81,9 +85,18 @@ function changeMember<Change extends MemberEdit>(
   validateChange(call.request, query);
   context.receiveJson(call, (body) => {
     const change = parse(body);
-    describeForAudit(call.request, change);
-    context.service.members.change(call, change, (result, created) => respond(result, created, change));
+    submit(context, call, change, (result, created) => respond(result, created, change));
   });
+}
+
+function submit(
+  { service }: Context,
+  call: ExchangeCall,
+  change: MemberEdit,
+  respond: (result: object, created: boolean) => void,
+): void {
+  describeForAudit(call.request, change);
+  service.members.change(call, change, respond);
 }
 
 function validateChange(exchange: Exchange, query: string): void {
@@ -95,14 +108,6 @@ function validateChange(exchange: Exchange, query: string): void {
 
 function joinOf(body: Uint8Array): MemberEdit & { readonly kind: "join" } {
   return { kind: "join", member: parseJoin(body) };
-}
-
-function withoutBody(kind: "remove" | "promote", id: string): (body: Uint8Array) => MemberEdit {
-  const nodeId = decodeMemberId(id);
-  return (body) => {
-    parseEmptyBody(body);
-    return { kind, nodeId };
-  };
 }
 
 function describeForAudit(exchange: Exchange, change: MemberEdit): void {

@@ -9,7 +9,7 @@ import { directoryHeaderOf } from "../../../base/http/private-node.ts";
 import type { Permissions } from "../../../kv/permission.ts";
 import { checkedKey, encodeText, Fields, invalidRequest } from "../../parse/fields.ts";
 import { textOrBase64 } from "../../parse/item-json.ts";
-import { parseEmptyBody, parseJsonObject } from "../../parse/json-text.ts";
+import { parseJsonObject } from "../../parse/json-text.ts";
 import { type CallerIdentity, unauthenticated } from "../../service/auth/identity.ts";
 import { containsTokenSecret } from "../../service/auth/secret.ts";
 import { type ListedToken, unknownToken } from "../../service/tokens.ts";
@@ -46,10 +46,7 @@ export function revokeToken(context: Context, call: ExchangeCall, { id, query }:
   validateChange(exchange, query);
   const name = nameIn(id);
   exchange.subject = `token ${JSON.stringify(name)}`;
-  context.receiveJson(call, (body) => {
-    parseEmptyBody(body);
-    context.service.tokens.revoke(call, name, () => exchange.send(204, [], ""));
-  });
+  context.service.tokens.revoke(call, name, () => exchange.send(204, [], ""));
 }
 
 export function getIdentity(context: Context, call: ExchangeCall, { query }: Target): void {

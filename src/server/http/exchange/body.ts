@@ -30,14 +30,38 @@ export function requireIdentity({ headers }: HttpRequest): void {
 
 /** Throws VALUE_TOO_LARGE if `Content-Length` exceeds `bytesMax`. */
 export function checkDeclaredLength(request: HttpRequest, bytesMax: number): void {
-  if (Number(request.headers["content-length"] ?? 0) > bytesMax) {
+  if (declaredLength(request) > bytesMax) {
     drain(request);
     throw new BalsaError("VALUE_TOO_LARGE", tooLargeDetail(bytesMax));
   }
 }
 
+export function declaredLength({ headers }: HttpRequest): number {
+  return Number(headers["content-length"] ?? 0);
+}
+
+/** A chunked body may still turn out to be empty. */
+export function announcesBody(request: HttpRequest): boolean {
+  if (!isStreamed(request)) return request.body.length > 0;
+  return declaredLength(request) > 0 || request.headers["transfer-encoding"] !== undefined;
+}
+
+/** Enough for `{}` or `null` with white space. */
+export const noBodyBytesMax = 256;
+
+export function noBodyDetail(
+  advice = "parameters go into the query, and a condition into a header, such as If-Match",
+): string {
+  return `this request takes no body: ${advice}`;
+}
+
+/** Some clients always send `{}` or `null`. */
+export function countsAsNoBody(body: Uint8Array): boolean {
+  return body.length === 0 || /^(?:\{\s*\}|null)?$/.test(new TextDecoder().decode(body).trim());
+}
+
 /** Discards a rejected body, up to `drainBytesMax`, so that the client receives the response. */
-function drain(request: HttpRequest): void {
+export function drain(request: HttpRequest): void {
   if (!isStreamed(request)) return;
   let bytes = 0;
   request.on("data", (chunk: Buffer) => {

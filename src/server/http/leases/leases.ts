@@ -8,7 +8,7 @@ import type { Result } from "../../../kv/result.ts";
 import type { LeaseId } from "../../../kv/rows/lease-id.ts";
 import { Fields, invalidRequest } from "../../parse/fields.ts";
 import { textOrBase64 } from "../../parse/item-json.ts";
-import { parseEmptyBody, parseJsonObject } from "../../parse/json-text.ts";
+import { parseJsonObject } from "../../parse/json-text.ts";
 import { decodePath } from "../../parse/percent.ts";
 import { leaseNotFound } from "../../service/errors.ts";
 import type { LeaseInfo } from "../../service/leases.ts";
@@ -40,10 +40,7 @@ export function keepLeaseAlive(context: Context, call: ExchangeCall, { id, query
   call.request.kind = "write";
   const leaseId = parseLeaseId(decodePath(id));
   const options = parseWriteOptions(call, query);
-  context.receiveJson(call, (body) => {
-    parseEmptyBody(body);
-    context.service.leases.keepAlive(call, leaseId, parseDispatchOptions(call, options, body), sendLeaseResult);
-  });
+  context.service.leases.keepAlive(call, leaseId, parseDispatchOptions(call, options), sendLeaseResult);
 }
 
 export function revokeLease({ service }: Context, call: ExchangeCall, { id, query }: Target): void {

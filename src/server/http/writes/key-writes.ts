@@ -66,11 +66,7 @@ export function incrementKey(context: Context, call: ExchangeCall, { path, query
   const by = parseCount(parameters.get("by") ?? "1");
   if (by === undefined) throw invalidRequest("by takes a safe integer in decimal digits, such as 1 or -5");
   const operation: Operation = { kind: "increment", key, by, ...parseLifetime(parameters), condition };
-  context.receive(call, context.options.valueBytesMax, (body) => {
-    // A body would be meant as the amount.
-    if (body.length > 0) throw invalidRequest("an increment has no body: the amount is in the query, as in ?by=5");
-    context.service.kv.write(call, operation, parseDispatchOptions(call, parsed), sendWriteResult);
-  });
+  context.service.kv.write(call, operation, parseDispatchOptions(call, parsed), sendWriteResult);
 }
 
 export function deleteKey({ service, options }: Context, call: ExchangeCall, { path, query }: Target): void {

@@ -6,7 +6,6 @@
 import { randomBytes } from "node:crypto";
 import { sessionIdBytes } from "../../../kv/limits.ts";
 import type { Result } from "../../../kv/result.ts";
-import { parseEmptyBody } from "../../parse/json-text.ts";
 import type { Context, ExchangeCall, Target } from "../context.ts";
 import type { Exchange } from "../exchange/exchange.ts";
 import { revisionHeaders } from "../exchange/header.ts";
@@ -19,11 +18,8 @@ export function openWriteSession(context: Context, call: ExchangeCall, { query }
   call.request.kind = "write";
   const parameters = parseQuery(query, writeParameters);
   const options = parseWriteOptions(call, query, parameters, unsupportedWriteHeaders, parseSessionOpenId);
-  context.receiveJson(call, (body) => {
-    parseEmptyBody(body);
-    const operation = { kind: "sessionOpen", sessionId: randomSessionId() } as const;
-    context.service.kv.write(call, operation, parseDispatchOptions(call, options, body), sendSession);
-  });
+  const operation = { kind: "sessionOpen", sessionId: randomSessionId() } as const;
+  context.service.kv.write(call, operation, parseDispatchOptions(call, options), sendSession);
 }
 
 function sendSession(exchange: Exchange, revision: number, result: Result): void {

@@ -212,7 +212,8 @@ describeEachMode("http: a client that waits for 100 Continue", () => {
     ["an encoded body", 415, "PUT /key/a", "Content-Encoding: gzip\r\n"],
     ["a body that is encoded on its way", 415, "PUT /key/a", "Transfer-Encoding: gzip, chunked\r\n"],
     ["too large a body", 413, "PUT /key/a", "Content-Length: 1001\r\n"],
-    ["a member that cannot be", 404, "POST /cluster/members/a%20b/promote"],
+    ["a member that cannot be", 404, "PATCH /cluster/members/a%20b"],
+    ["a body that the route does not take", 400, "DELETE /key/a", "Content-Length: 1000\r\n"],
   ];
 
   for (const [what, status, line, fields = ""] of rejected) {

@@ -202,7 +202,9 @@ describeEachMode("http: invalid data requests", () => {
   it("reports the position of an error in a transaction", async () => {
     const then = [{ txn: { else: [put("a"), { put: { key: "b", value: "", life: 1 } }] } }];
     const problem = problemOf(await sendRequest(node.port, "POST", "/txn", txn({ then })));
-    expect(problem.detail).to.equal('then[0].txn.else[1].put has the field "life", which is unknown there');
+    expect(problem.detail).to.include(
+      'then[0].txn.else[1].put has the field "life", which is unknown there; it takes key, ',
+    );
   });
 
   it("responds with 404 for unknown leases and invalid lease ids", async () => {

@@ -56,6 +56,7 @@ describe("serving the console", () => {
     for (const accept of ["*/*", "application/json, text/plain, */*", "text/html;q=0, */*"])
       expect(problemOf(await get("/", { accept })).code, accept).to.equal("ROUTE_NOT_FOUND");
     expect((await get("/")).status).to.equal(404);
+    expect(problemOf(await get("/")).detail).to.match(/ \/ui, .* \/status, /);
     expect((await sendRequest(node.port, "POST", "/", { headers: browser })).status).to.equal(404);
   });
 
@@ -93,6 +94,9 @@ describe("serving the console", () => {
     await start({ consoleDirectory: undefined });
     for (const path of ["/", "/ui", "/ui/console.js"])
       expect(problemOf(await get(path, browser)).code, path).to.equal("ROUTE_NOT_FOUND");
+    expect(problemOf(await get("/")).detail)
+      .to.include("/status")
+      .and.not.include("/ui");
   });
 
   it("says so if the build lacks it", async () => {
