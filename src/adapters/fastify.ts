@@ -162,7 +162,8 @@ class Limiter implements RateLimitStore {
     } catch (error) {
       return callback(error as Error);
     }
-    const ttl = Math.max(0, (counted?.resetTime?.getTime() ?? 0) - clockOf(this.#stores.client).now());
+    const clock = clockOf(this.#stores.client);
+    const ttl = Math.max(0, (counted?.resetTime?.getTime() ?? 0) + clock.offsetMs - clock.now());
     callback(null, { current: counted?.totalHits ?? 0, ttl });
   }
 

@@ -57,8 +57,6 @@ const optionNames = {
  *   set it to what a request can wait. A call that timed out may still count, but never twice.
  * - As with Redis, a duration is rounded down to whole seconds, but to at least one, and 0 means no end. If a key has
  *   no end, even after `block(key, 0)`, the next call that counts with a duration sets its end.
- * - Each instance ends windows by its own clock, so a clock that is ahead shortens the windows of other instances by
- *   that much.
  *
  * @example
  * const logins = new RateLimiterBalsa({ storeClient: client, keyPrefix: "logins", points: 5, duration: 60 });

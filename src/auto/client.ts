@@ -4,9 +4,11 @@
  * the token in its directory.
  */
 
+import { sleep } from "../base/async/timer.ts";
 import { NodeAgents } from "../base/tls/node-agents.ts";
 import { BalsaClient } from "../client/balsa-client.ts";
 import type { CallHooks } from "../client/call/call.ts";
+import { internalsOf } from "../client/internals.ts";
 import { Batcher } from "../client/transport/batcher.ts";
 import { closeIdle, NodeTransport, sendOverHttp } from "../client/transport/node-transport.ts";
 import type { Transport } from "../client/transport/transport.ts";
@@ -24,6 +26,10 @@ interface ClusterSources extends Pick<CallHooks, "successorSource" | "intercept"
   readonly localNode: () => LocalNode | undefined;
 }
 
+/** A follower learns the leader's time within a heartbeat or two. It never does while the members' clocks disagree. */
+const clockWaitMs = 1_000;
+const clockRetryMs = 50;
+
 export interface LocalNode {
   /** Its advertised address, as `URL.origin`. */
   readonly origin: string;
@@ -40,7 +46,21 @@ export async function makeClusterClient(options: NodeOptions, sources: ClusterSo
     return node?.origin === origin ? node.port : undefined;
   });
   const hooks = { seedSource, successorSource, intercept, homeSource: () => localNode()?.origin };
-  return new BalsaClient({ endpoints: seedSource(), followMembers: true, secret, token }, transport, hooks);
+  const client = new BalsaClient({ endpoints: seedSource(), followMembers: true, secret, token }, transport, hooks);
+  const waited = new AbortController();
+  await sleep(clockWaitMs, undefined, { until: learnClusterTime(client, waited.signal) });
+  waited.abort();
+  return client;
+}
+
+/** The app's first call may have a duration. A failure is left for the app's own calls to report. */
+async function learnClusterTime(client: BalsaClient, signal: AbortSignal): Promise<void> {
+  const { link } = internalsOf(client);
+  while (!signal.aborted) {
+    await link.checkClock({ signal });
+    if (link.clusterClock.isChecked) return;
+    await sleep(clockRetryMs, signal);
+  }
 }
 
 /** Trusts and presents what a node does in its own requests, and follows renewed files. */

@@ -3,9 +3,10 @@
  * Gives the code that is built on a client, such as adapters and `auto`, its internals without a public member.
  */
 
-import { type Clock, systemClock } from "../base/async/clock.ts";
+import { systemClock } from "../base/async/clock.ts";
 import { type RunInContext, untraced } from "../base/async/context.ts";
 import { formatValue } from "../base/errors/format-value.ts";
+import { ClusterClock } from "./call/cluster-clock.ts";
 import type { ClusterLink } from "./call/cluster-link.ts";
 import type { ChannelContext } from "./recipes/channel/channel.ts";
 import { badRequest } from "./support/call-error.ts";
@@ -32,9 +33,9 @@ export function internalsOf(client: object): ClientInternals {
   return internals;
 }
 
-/** The client's clock, or the system's for an object that is no client, such as a test double. */
-export function clockOf(client: object): Clock {
-  return byClient.get(client)?.link.clock ?? systemClock;
+/** The client's corrected clock, or the system's for an object that is no client, such as a test double. */
+export function clockOf(client: object): ClusterClock {
+  return byClient.get(client)?.link.clusterClock ?? new ClusterClock(systemClock);
 }
 
 /** Runs the client's shared work. A test double has no context of its own. */

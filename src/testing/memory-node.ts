@@ -50,7 +50,13 @@ export class MemoryNode implements Backend {
     });
     this.#service = new Service(this, { ...serviceOptionsOf(config.ingress), clock });
     this.#router = new Router(this.#service, httpOptionsOf(config.ingress));
-    this.#recorders = { clock, meter: new Meter(), slow: new SlowRequests(0, () => undefined), router: this.#router };
+    this.#recorders = {
+      clock,
+      confirmedTime: () => undefined,
+      meter: new Meter(),
+      slow: new SlowRequests(0, () => undefined),
+      router: this.#router,
+    };
   }
 
   start(): Promise<void> {

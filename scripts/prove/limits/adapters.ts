@@ -52,7 +52,7 @@ export const adapters: Readonly<Record<string, Subject>> = {
 
   /** It counts alone, so its work is that its counts arrive. */
   "synced-limit"({ client, name, claimWarnings, repeat }) {
-    claimWarnings(/rateLimitStore|a counter has expired/);
+    claimWarnings(/rateLimitStore/);
     const store = rateLimitStore(client, { prefix: `${name}/`, syncEvery: "100ms" });
     store.init({ windowMs });
     const newest = async (): Promise<number> =>

@@ -73,7 +73,7 @@ export class CountWriter {
     count.expected = count.shared + by;
     try {
       const response = await this.#link.write(incrementCall(prefix + count.name, by, { expires }), this.#options);
-      const shared = readCounter(response, expires, this.#link.clock.now());
+      const shared = readCounter(response);
       count.observe(shared, storeRevisionOf(response));
       if (shared < 0 && by < 0) counts.addUnsent(count, Math.min(-shared, -by));
     } catch (cause) {

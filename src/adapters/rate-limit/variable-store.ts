@@ -5,9 +5,9 @@
  */
 
 import type { ClientRateLimitInfo } from "express-rate-limit";
-import type { Clock } from "../../base/async/clock.ts";
 import { textOf } from "../../base/bytes.ts";
 import type { CallOptions } from "../../client/call/call.ts";
+import { type ClusterClock } from "../../client/call/cluster-clock.ts";
 import { clockOf } from "../../client/internals.ts";
 import type { StoreClient } from "../../client/store-client.ts";
 import type { NamedEntry } from "../entries.ts";
@@ -25,7 +25,7 @@ const windowMsMax = 100 * 365 * 86_400_000;
 export class VariableWindowStore {
   readonly #client: StoreClient;
   readonly #options: CallOptions;
-  readonly #clock: Clock;
+  readonly #clock: ClusterClock;
   readonly #folder: string;
   readonly #updater: Updater<Windows>;
 
@@ -61,7 +61,7 @@ export class VariableWindowStore {
       if (by === 0) change(await this.#read(name));
       else await this.#updater.update(name, { isExpected: () => true, change });
     });
-    return { totalHits: usage.hits, resetTime: new Date(usage.resetAt) };
+    return { totalHits: usage.hits, resetTime: this.#clock.processDateOf(usage.resetAt) };
   }
 
   async #read(name: string): Promise<NamedEntry<Windows> & { readonly modRevision: number }> {

@@ -6,6 +6,9 @@
 /** The longest that a platform timer can wait, in milliseconds. */
 export const timerMsMax: number = 2 ** 31 - 1;
 
+/** Wall clocks that differ by no more than this count as agreeing. */
+export const clockToleranceMs = 1_000;
+
 export interface ClockTimer {
   /** Does nothing if the timer has fired or is cancelled. */
   cancel(): void;
@@ -99,3 +102,9 @@ function capturedClock(): Clock {
 
 /** Ignores the fake timers that a test turns on after Balsa's import. A node needs that to start and to stop. */
 export const realClock: Clock = capturedClock();
+
+/**
+ * The `Date.now` of Balsa's import, which later fake timers leave alone. It returns NaN if `Date` was already the fake of
+ * Jest, Vitest or Sinon (`isFake`), or of node:test (`isMock`).
+ */
+export const importedNow: () => number = "isFake" in Date || "isMock" in Date ? () => Number.NaN : Date.now;

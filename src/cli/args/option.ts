@@ -4,7 +4,7 @@
  */
 
 import { type Argument, type Command, InvalidArgumentError, Option } from "commander";
-import { parseDurationMs } from "../../base/json/duration.ts";
+import { type Duration, parseDurationMs } from "../../base/json/duration.ts";
 import { timeHint, timeMsMax } from "../../base/json/time.ts";
 import { defaultTextOf, flagOf, type Setting, variableOf } from "./setting.ts";
 import { parseInstantMs } from "./time.ts";
@@ -67,11 +67,11 @@ export function parseDurationFlag(text: string): number {
   throw new InvalidArgumentError(unitAdvice);
 }
 
-/** Parses a time, or a duration from now. Returns milliseconds since 1970. */
-export function parseTimeArgument(text: string): number {
+/** Parses a time, or a duration from now, into the client's option `expires`. */
+export function parseTimeArgument(text: string): Date | Duration {
   const durationMs = parseDurationMs(text);
   const ms = durationMs === undefined ? parseInstantMs(text) : Date.now() + durationMs;
-  if (ms !== undefined && ms <= timeMsMax) return ms;
+  if (ms !== undefined && ms <= timeMsMax) return durationMs === undefined ? new Date(ms) : `${durationMs}ms`;
   throw new InvalidArgumentError(`It takes ${timeHint}, or a duration, such as 2h, up to the year 9999.`);
 }
 

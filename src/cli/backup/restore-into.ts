@@ -4,7 +4,9 @@
  */
 
 import { isUtf8 } from "node:buffer";
+import { type Clock } from "../../base/async/clock.ts";
 import { ttlMsMax } from "../../client/check/value.ts";
+import { clockOf } from "../../client/internals.ts";
 import { BackupFormatError, readBackup } from "../../storage/backup/backup-file.ts";
 import type { BackupInput } from "../../storage/backup/source.ts";
 import type { Flags } from "../args/resolve.ts";
@@ -50,7 +52,7 @@ export async function restoreInto(input: BackupInput, flags: Flags, prefix: stri
     const order = new QueueOrder(client, loader);
     const windows = new RateWindows();
     try {
-      await load(input, order, { start, ttls, windows }, () => {
+      await load(input, order, { start, ttls, windows, clock: clockOf(client) }, () => {
         progress.text = `putting keys: ${loader.loaded} of ${keys}`;
       });
       await order.finish();
@@ -79,18 +81,19 @@ interface LoadOptions {
   /** TTLs by lease id in the backup. */
   readonly ttls: ReadonlyMap<number | bigint, number>;
   readonly windows: RateWindows;
+  readonly clock: Clock;
 }
 
 /** A put's TTL is limited, so a longer one becomes an expiry time. */
-function lifetimeOf(ttlMs: number | undefined, expiresAt: number | undefined) {
-  if (ttlMs !== undefined && ttlMs > ttlMsMax) return { ttlMs: undefined, expires: new Date(Date.now() + ttlMs) };
+function lifetimeOf(ttlMs: number | undefined, expiresAt: number | undefined, clock: Clock) {
+  if (ttlMs !== undefined && ttlMs > ttlMsMax) return { ttlMs: undefined, expires: new Date(clock.now() + ttlMs) };
   return { ttlMs, expires: expiresAt === undefined ? undefined : new Date(expiresAt) };
 }
 
 async function load(
   input: BackupInput,
   order: QueueOrder,
-  { start, ttls, windows }: LoadOptions,
+  { start, ttls, windows, clock }: LoadOptions,
   onBlock: () => void,
 ): Promise<void> {
   await readBackup(input, async (block) => {
@@ -98,7 +101,7 @@ async function load(
     for (const { key, value, leaseId, expiresAt } of block.keys) {
       const ttlMs = leaseId === 0 ? undefined : ttls.get(leaseId);
       if (leaseId !== 0 && ttlMs === undefined) throw new BackupFormatError(input, "is damaged: it lacks a lease");
-      const put = firstPutOf({ key: Buffer.concat([start, key]), value, ...lifetimeOf(ttlMs, expiresAt) });
+      const put = firstPutOf({ key: Buffer.concat([start, key]), value, ...lifetimeOf(ttlMs, expiresAt, clock) });
       windows.note(put.key);
       await order.add(put);
     }

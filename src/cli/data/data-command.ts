@@ -6,6 +6,7 @@
 import { existsSync, statSync } from "node:fs";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { shellWord } from "../../base/errors/shell-word.ts";
+import { type Duration } from "../../base/json/duration.ts";
 import { parseJsonText } from "../../base/json/parse.ts";
 import { decodeText } from "../../base/text/decode.ts";
 import type { Item, KeyHead } from "../../client/api/item.ts";
@@ -13,12 +14,12 @@ import type { Condition } from "../../client/api/put.ts";
 import { type BalsaClient, type DeleteResult } from "../../client/balsa-client.ts";
 import type { KeyRange, ReadOptions } from "../../client/call/range.ts";
 import { TextSearch } from "../../client/inspect/search.ts";
+import { internalsOf } from "../../client/internals.ts";
 import { isStdin } from "../args/file-name.ts";
 import { type Flags, UsageError } from "../args/resolve.ts";
 import { adviceOnKey, adviceOnPattern } from "../io/advice.ts";
 import { confirmDelete, confirmEveryKey, deletesEverything } from "../io/confirm.ts";
 import {
-  dateFlag,
   keyOf,
   levelOf,
   listingOutputOf,
@@ -80,6 +81,13 @@ async function get(client: BalsaClient, key: string, flags: Flags): Promise<numb
   return 0;
 }
 
+/** A duration needs the cluster's time, and the command has had no response yet. */
+async function expiryOf(client: BalsaClient, flags: Flags): Promise<Date | Duration | undefined> {
+  const expires = flags["expires"] as Date | Duration | undefined;
+  if (typeof expires === "string") await internalsOf(client).link.checkClock();
+  return expires;
+}
+
 async function put(
   client: BalsaClient,
   key: string,
@@ -92,7 +100,7 @@ async function put(
   const lifetime = {
     ttlMs: numberFlag(flags, "ttl"),
     lease: textFlag(flags, "lease"),
-    expires: dateFlag(flags, "expires"),
+    expires: await expiryOf(client, flags),
   };
   const result = await client.put(key, value, { ...lifetime, condition: conditionOf(flags) });
   printResult(outputOf(flags), "OK", { key, ...result }, ["key", "modRevision"]);
@@ -104,7 +112,7 @@ async function increment(client: BalsaClient, key: string, argument: string, fla
   const by = /^-?\d+$/.test(argument) ? Number(argument) : Number.NaN;
   if (!Number.isSafeInteger(by))
     throw new UsageError(`${JSON.stringify(argument)} is not a safe integer, such as 1 or -5`);
-  const options = { ttlMs: numberFlag(flags, "ttl"), expires: dateFlag(flags, "expires") };
+  const options = { ttlMs: numberFlag(flags, "ttl"), expires: await expiryOf(client, flags) };
   const value = await client.increment(key, by, options);
   printResult(outputOf(flags), String(value), { key, value }, ["key", "value"]);
   return 0;

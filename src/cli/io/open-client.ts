@@ -178,12 +178,6 @@ export function listFlag(flags: Flags, name: string): readonly string[] {
   return Array.isArray(value) ? value.map(String) : [];
 }
 
-/** For an option that `parseTimeArgument` has parsed. */
-export function dateFlag(flags: Flags, name: string): Date | undefined {
-  const ms = numberFlag(flags, name);
-  return ms === undefined ? undefined : new Date(ms);
-}
-
 export function numberFlag(flags: Flags, name: string): number | undefined {
   const value = flags[name];
   return typeof value === "number" ? value : undefined;

@@ -13,6 +13,7 @@ import type { BalsaClient } from "../../client/balsa-client.ts";
 import { loadItem } from "../../client/inspect/item.ts";
 import { loadQueue, retryAll } from "../../client/inspect/queues.ts";
 import { loadNamed, type Named, namedOf, nameRoots, type Reader } from "../../client/inspect/scan.ts";
+import { internalsOf } from "../../client/internals.ts";
 import type { Queue } from "../../client/recipes/queue/queue-types.ts";
 import type { ClearedState } from "../../client/recipes/queue/removal.ts";
 import { isStdin } from "../args/file-name.ts";
@@ -183,7 +184,7 @@ async function showItem({ reader, named, queue, flags }: Target, id: string): Pr
   return item === undefined ? 1 : 0;
 }
 
-async function add({ named, queue, flags, progress }: Target, argument: string | undefined): Promise<number> {
+async function add({ reader, named, queue, flags, progress }: Target, argument: string | undefined): Promise<number> {
   const value = await readItemValue(argument, progress);
   const [delay, uniqueFor, per] = ["delay", "uniqueFor", "groupRatePer"].map((name) => {
     const ms = numberFlag(flags, name);
@@ -196,6 +197,8 @@ async function add({ named, queue, flags, progress }: Target, argument: string |
   const max = numberFlag(flags, "groupRateMax");
   const rate = max === undefined || per === undefined ? undefined : { max, per };
   const group = groupId === undefined || concurrency === undefined ? undefined : { id: groupId, concurrency, rate };
+  // The item's due time needs the cluster's clock, and the command has had no response yet.
+  await internalsOf(reader.client).link.checkClock();
   // Unlike `add`, it says whether the id was free.
   const [item] = await queue.addMany([{ value, id, delay, orderingKey, priority, group, uniqueFor }]);
   if (item?.added !== true) {

@@ -21,6 +21,7 @@ import {
 import { loadRepeats } from "../../client/inspect/repeats.ts";
 import { loadNamed, type Named, type PageRequest, type Reader, type RowPage } from "../../client/inspect/scan.ts";
 import { ValueStarts } from "../../client/inspect/value-starts.ts";
+import { clockOf } from "../../client/internals.ts";
 import { contextOfQueue } from "../../client/recipes/queue/adding/add-operation.ts";
 import { waitingKeyPages } from "../../client/recipes/queue/listing/waiting-keys.ts";
 import type { Flags } from "../args/resolve.ts";
@@ -139,7 +140,7 @@ async function* itemPages(
     case "waiting": {
       const pages = waitingPages(reader, queue, prefix, selection);
       return yield* itemsOf(queue.unqueued, pages, ({ attempts, priority, dueMs, error, isPending, isBehind }) => {
-        const due = dueMs > Date.now() ? new Date(dueMs).toJSON() : undefined;
+        const due = dueMs > clockOf(reader.client).now() ? new Date(dueMs).toJSON() : undefined;
         return { attempts, priority, due, error, change: isPending, behind: isBehind };
       });
     }

@@ -6,6 +6,7 @@
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { messageOf } from "../../base/errors/caught.ts";
 import type { BalsaClient } from "../../client/balsa-client.ts";
+import { clockOf } from "../../client/internals.ts";
 import { despiteCompaction } from "../../client/recipes/queue/orphans.ts";
 import { endIfHungUp } from "../../cluster/launch/stop-signal.ts";
 import { type Flags, UsageError } from "../args/resolve.ts";
@@ -104,7 +105,7 @@ async function readFolder(
     const page = await client.listPage({ prefix: folder }, cursor === undefined ? { revision } : { cursor });
     for (const item of page.items) {
       // A read of a revision has overdue keys. Only the cluster can tell whether this host's clock is right.
-      if (Number(item.expires) <= Date.now() && (await client.get(item.key)) === undefined) continue;
+      if (Number(item.expires) <= clockOf(client).now() && (await client.get(item.key)) === undefined) continue;
       const skip = settingSkipOf(item, folder);
       if (skip !== undefined) {
         notify(skipText(skip));

@@ -8,6 +8,7 @@ import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { batchFolder } from "../../base/queue-format.ts";
 import type { Item, KeyHead } from "../api/item.ts";
 import { keysIn, type RangeOperation } from "../api/transaction.ts";
+import { clockOf } from "../internals.ts";
 import { readBatchIds } from "../recipes/queue/batches/tickets.ts";
 import {
   type OwnOptions,
@@ -148,7 +149,7 @@ export async function loadQueue(reader: Reader, named: Named): Promise<QueueSumm
   });
   return {
     ...named,
-    oldestWaitMs: Math.max(0, Date.now() - dueTime),
+    oldestWaitMs: Math.max(0, clockOf(reader.client).now() - dueTime),
     isPaused: paused.some(({ key }) => decodeUtf8(key) === layout.paused),
     waiting: { count: counts.waiting, isCut: isCut(waiting) || isCut(plans) },
     running: { count: counts.running, isCut: isCut(running) },

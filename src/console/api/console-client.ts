@@ -35,7 +35,7 @@ export class ConsoleClient extends KeyClient {
     this.queueContext = (prefix) => ({
       client: this,
       runtime: requests,
-      clock: link.clock,
+      clock: link.clusterClock,
       layout: new QueueLayout(prefix),
     });
   }

@@ -51,7 +51,13 @@ export class HttpServer {
     this.#router = new Router(service, options);
     this.#connections = new Connections(options);
     const slow = new SlowRequests(options.slowRequestMs, (message, fields) => service.log.warn(message, fields));
-    this.#recorders = { clock: service.clock, meter: this.meter, slow, router: this.#router };
+    this.#recorders = {
+      clock: service.clock,
+      confirmedTime: () => service.confirmedTime(),
+      meter: this.meter,
+      slow,
+      router: this.#router,
+    };
     const server = createServer({
       maxHeaderSize: options.headerBytesMax,
       headersTimeout: options.headersTimeoutMs,

@@ -13,6 +13,7 @@ import type { PortTls, TlsPortName } from "../../base/tls/mode.ts";
 import type { KeyRange } from "../../kv/rows/keys.ts";
 import type { StateView } from "../../kv/state-view.ts";
 import type { CacheMember } from "../cache/group.ts";
+import { type LeaderClock } from "./leader-clock.ts";
 
 export interface Backend {
   /**
@@ -31,6 +32,8 @@ export interface Backend {
   /** Leadership, members and alarms, as of the actor's last step. */
   readonly node: Readonly<Pick<NodeView, "leadership" | "alarms" | "space">>;
   counter(name: "commitIndex" | "appliedIndex" | "revisionApplied" | "recordDamage" | "leaderWallMs"): number;
+  /** Absent in `memoryCluster`, whose node and clients share one clock. */
+  readonly leaderClock?: LeaderClock;
   /** The size of the state on disk. Never rejects. */
   stateBytes(): Promise<number>;
   /** The state of this node; undefined until it is open. */

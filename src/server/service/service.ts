@@ -55,6 +55,8 @@ export class Service {
   /** The node's log. */
   readonly log: Pick<Backend, "warn" | "audit">;
   readonly clock: ServerClock;
+  /** For the times that are stored, such as the end of a delay. */
+  readonly leaderClock: ServerClock;
   readonly #dispatcher: Dispatcher;
   readonly #access: Access;
   readonly #needed: NeededRevision;
@@ -79,6 +81,12 @@ export class Service {
     this.maintenance = new MaintenanceService(dispatcher, reads, this.#access);
     this.log = backend;
     this.clock = options.clock;
+    this.leaderClock = backend.leaderClock ?? options.clock;
+  }
+
+  /** The leader's time; undefined unless a majority's clocks agree with it. */
+  confirmedTime(): number | undefined {
+    return this.#dispatcher.backend.leaderClock?.confirmedNow();
   }
 
   /** Null while this node bootstraps a cluster that it may still abandon for an older one. */

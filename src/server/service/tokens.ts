@@ -73,9 +73,10 @@ export class TokenService {
    * Deletes expired tokens to free capacity: a few old ones at a time, and at once the one whose name is being reused.
    */
   #deleteExpired(call: Call, newName: string): void {
-    const nowMs = this.#dispatcher.options.clock.now();
+    const { backend, options } = this.#dispatcher;
+    const nowMs = (backend.leaderClock ?? options.clock).now();
     let deleted = 0;
-    for (const [name, { value, index }] of this.#dispatcher.backend.metadata.list("tokens")) {
+    for (const [name, { value, index }] of backend.metadata.list("tokens")) {
       const endsAtMs = decodeToken(value, { decode })?.endsAtMs ?? 0;
       const retainedUntilMs = endsAtMs + (name === newName ? 0 : expiredRetentionMs);
       if (endsAtMs === 0 || retainedUntilMs > nowMs || (name !== newName && ++deleted > deletedMax)) continue;

@@ -37,6 +37,8 @@ export class SimulatedProcess implements Transport {
   skewMs = 0;
   /** Shifts the `Date` header of responses, as if the node's wall clock were ahead too. */
   nodeSkewMs = 0;
+  /** Whether responses have `Balsa-Time`. The client compares it with the real clock, so it shows `skewMs` from that. */
+  receivesTime = false;
   readonly #transport: MemoryTransport;
   /** Each function sets a pending timer again. */
   readonly #timers = new Set<() => void>();
@@ -93,10 +95,12 @@ export class SimulatedProcess implements Transport {
     this.requestsInFlightMax = Math.max(this.requestsInFlightMax, this.#inFlight);
     try {
       const response = await this.#transport.request(request);
-      if (this.nodeSkewMs === 0 || request.isStream === true) return response;
+      if ((this.nodeSkewMs === 0 && !this.receivesTime) || request.isStream === true) return response;
       const date = new Date(Date.parse(response.headers.get("date") ?? "") + this.nodeSkewMs).toUTCString();
       const body = await response.whole(Number.POSITIVE_INFINITY);
-      return new CompleteResponse(response.status, new Map([...response.headers, ["date", date]]), body);
+      const headers = new Map([...response.headers, ["date", date]]);
+      if (this.receivesTime) headers.set("balsa-time", String(Date.now() - this.skewMs));
+      return new CompleteResponse(response.status, headers, body);
     } finally {
       this.#inFlight -= 1;
     }

@@ -66,7 +66,7 @@ export async function expireDead(context: QueueContext, task: TaskContext, keepM
 /** Returns the pause until the next sweep. */
 async function sweep(context: QueueContext, task: TaskContext, keepMs: number): Promise<number> {
   const { clock, layout } = context;
-  let nextTime = clock.now() + Math.min(keepMs, pauseMsMax);
+  let nextTime = Number.POSITIVE_INFINITY;
   let kept = 0;
   let failure: { readonly cause: unknown } | undefined;
   for await (const page of pagesOf(context, layout.dead, true, task.signal)) {
@@ -90,7 +90,7 @@ async function sweep(context: QueueContext, task: TaskContext, keepMs: number): 
       });
   }
   if (failure !== undefined && !task.signal.aborted) task.report(failure.cause);
-  return Math.max(nextTime - clock.now(), pauseMsMin, kept * pauseMsPerItem);
+  return Math.max(Math.min(nextTime - clock.now(), keepMs, pauseMsMax), pauseMsMin, kept * pauseMsPerItem);
 }
 
 /** The time is stored, since a worker may restart more often than `keepDead`. */

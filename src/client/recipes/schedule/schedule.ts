@@ -385,7 +385,7 @@ class Runner {
     { tick, cause }: Failure & { readonly tick: number },
   ): Promise<void> {
     const key = this.#errorKey;
-    const expires = new Date(this.#clock.now() + errorKeptMs);
+    const expires = new Date(this.#runtime.link.clusterClock.now() + errorKeptMs);
     const ended = joinSignals([task.signal, lease.lost]);
     const store = (isShort: boolean): Promise<unknown> => {
       const put = { key, value: encodeFailedRun(tick, cause, isShort), expires };

@@ -161,7 +161,7 @@ export class Access {
     this.#state = {
       backend,
       options,
-      tokens: new TokenTable(backend.metadata, options.clock),
+      tokens: new TokenTable(backend.metadata, backend.leaderClock ?? options.clock),
       streams,
       holders: new WeakMap(),
     };

@@ -105,6 +105,34 @@ describe("the expiry of keys in a cluster", () => {
     }
   });
 
+  describe("the leader's time for durations", () => {
+    const hoursOf = (cell: "leaderEpochMs" | "clockConfirmedAtMs"): number[] =>
+      nodes.map(({ counters }) => Math.round(counters.get(cell) / hourMs));
+
+    for (const hours of [4, 6]) {
+      it(`reaches a follower whose clock is an hour ${hours < 5 ? "behind" : "ahead"}`, async () => {
+        await setClocks(5 * hourMs, 5 * hourMs, hours * hourMs);
+        expect(hoursOf("leaderEpochMs")).to.deep.equal([5, 5, 5]);
+        expect(hoursOf("clockConfirmedAtMs")).to.deep.equal([5, 5, hours]);
+      });
+    }
+
+    for (const wrongMs of [-hourMs, -1_500, 1_500, hourMs]) {
+      it(`is not confirmed by a leader whose clock is off by ${wrongMs} ms, until another leads`, async () => {
+        const confirmations = (): number[][] =>
+          nodes.map(({ counters }) => [counters.get("leaderEpochMs"), counters.get("clockConfirmedAtMs")]);
+        await setClocks(5 * hourMs, 5 * hourMs, 5 * hourMs);
+        const before = confirmations();
+        await setClocks(5 * hourMs + wrongMs, 5 * hourMs, 5 * hourMs);
+        expect(confirmations()).to.deep.equal(before);
+        cluster.setDown("n1", true);
+        await cluster.until("a new leader", () => n2.role === "leader" || n3.role === "leader");
+        await cluster.pass(3);
+        for (const at of [1, 2]) expect(confirmations()[at]?.[1]).to.be.above(before[at]?.[1] ?? 0);
+      });
+    }
+  });
+
   describe("behind a backlog", () => {
     const deleteOverdue: IngressRequest = { kind: "deleteOverdue", keys: [Buffer.from("a")] };
 

@@ -46,6 +46,13 @@ describe("a notice of disk space", () => {
     expect(() => serviceFromWire([33, -2, []])).to.throw(CodecError);
   });
 
+  it("has such a sibling for the leader's time", () => {
+    const time = { kind: "leaderTime", wallMs: 2 ** 41, echoMs: 2 ** 40 } as const;
+    expect((serviceToWire(time) as unknown[]).slice(0, 2)).to.deep.equal([33, -3]);
+    expect(serviceFromWire(serviceToWire(time) as unknown[])).to.deep.equal(time);
+    expect(() => serviceFromWire([33, -3, []])).to.throw(CodecError);
+  });
+
   it("is rejected with an unknown free-space state", () => {
     expect(() => serviceFromWire([33, 0, [["n1", 3, true]]])).to.throw(CodecError);
   });

@@ -25,7 +25,11 @@ describe("a time on the command line", () => {
       const clocks = [local, `${local}:00`, `${local}:00,000`, `${local.replace("T", " ")}:00.0000009 `];
       const zoned = clocks.flatMap((clock) => [clock + zone, clock + zone.replace(":", "")]);
       for (const text of [utc, utc.toLowerCase(), utc.replace(/[-:.]/g, ""), ...zoned])
-        expect([parseTimeArgument(text), parsePastTimeMs(text, 0), imported(text)], text).to.deep.equal([ms, ms, ms]);
+        expect([parseTimeArgument(text), parsePastTimeMs(text, 0), imported(text)], text).to.deep.equal([
+          new Date(ms),
+          ms,
+          ms,
+        ]);
     });
     await fc.assert(property);
   });
@@ -38,8 +42,7 @@ describe("a time on the command line", () => {
   });
 
   it("may be a duration for --expires, but not in a file", () => {
-    const startMs = Date.now();
-    expect(parseTimeArgument("1h30m") - 5_400_000).to.be.within(startMs, Date.now());
+    expect(parseTimeArgument("1h30m")).to.equal("5400000ms");
     expect(() => imported("1h")).to.throw("with a zone");
   });
 });

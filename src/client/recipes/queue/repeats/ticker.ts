@@ -60,7 +60,9 @@ export class Ticker {
       this.#failed.add(nameOf(entry));
       this.#retryAt = Math.min(this.#retryAt, context.clock.monotonic() + failurePeriodMs);
     };
-    this.#context = { ...context, keys, task, startedAt: context.clock.now(), setAside };
+    // A tick never runs early by its process's clock.
+    const { clock } = context.runtime.link;
+    this.#context = { ...context, clock, keys, task, startedAt: clock.now(), setAside };
   }
 
   onProbe(result: OperationResult | undefined): void {
