@@ -26,7 +26,7 @@ export function createToken(context: Context, call: ExchangeCall, { query }: Tar
   validateChange(exchange, query);
   context.receiveJson(call, (body) => {
     const { name, ttlMs, permissions } = parseToken(body, context.options.keyBytesMax);
-    const token = { name, endsAtMs: ttlMs === undefined ? 0 : context.service.clock.now() + ttlMs, permissions };
+    const token = { name, endsAtMs: ttlMs === undefined ? 0 : context.service.leaderClock.now() + ttlMs, permissions };
     exchange.subject = `token ${JSON.stringify(name)}`;
     exchange.details = permissionsOf(token);
     context.service.tokens.create(call, token, (secret) => {

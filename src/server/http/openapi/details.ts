@@ -173,8 +173,8 @@ is dropped. A body that is not JSON in UTF-8, or is nested more than 1000 deep, 
 limit for a value is 413. An integer whose digits would change in JavaScript, as most do above 2^53, is
 400 too: send it as a string.
 
-An unusable or unknown parameter, such as \`replace\`, is 400. \`delay\` and \`uniqueFor\` count by the clock of
-the node that receives the request. No route adds several items, or waits for a result.
+An unusable or unknown parameter, such as \`replace\`, is 400. \`delay\` and \`uniqueFor\` count by the leader's
+clock. No route adds several items, or waits for a result.
 - \`added\` is false if the id is waiting, running or dead, or if \`uniqueFor\` holds it. Otherwise a done id
   runs again, and loses its old result.
 - With \`Idempotency-Key\` or \`Balsa-Session\`, a retry returns the first id and adds nothing, at any node.

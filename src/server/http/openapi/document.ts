@@ -78,7 +78,7 @@ function operationOf({ path, method, scope }: ListedEndpoint, template: string):
   const inPath = [...template.matchAll(/\{(\w+)\}/g)].map(([, name]) => name);
   const shared = new Set([...(operation.parameters ?? []), ...(scope === "none" ? [] : common)]);
   const ofReads = shared.has("max-age") ? ["Balsa-Revision", "Balsa-Age-Ms"] : [];
-  const headers = headersOf([...ofReads, ...(operation.headers ?? []), "Balsa-Cluster-Id"]);
+  const headers = headersOf([...ofReads, ...(operation.headers ?? []), "Balsa-Cluster-Id", "Balsa-Time"]);
   return {
     operationId: idOf(summary),
     summary,

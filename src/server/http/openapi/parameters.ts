@@ -91,6 +91,10 @@ export const responseHeaders: Readonly<Record<string, Parameter>> = {
   "Balsa-Lease": [text, "The lease that ttl granted"],
   "Balsa-Deleted": [integer, "The number of deleted keys"],
   "Balsa-Cluster-Id": [text, "The cluster that responded"],
+  "Balsa-Time": [
+    integer,
+    "The leader's time in ms since 1970, while a majority's clocks agree with it within a second",
+  ],
   "Balsa-Cluster-Version": [integer, "The cluster version that this node has applied"],
 };
 
