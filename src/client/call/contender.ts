@@ -32,6 +32,8 @@ interface ContenderOptions {
 export type Subject = KeyLike | Bounds;
 
 const pauseMsMax = 100;
+/** How long a call keeps its turn through conflicts. With 0, the slowest calls of a crowd would wait twice as long. */
+const turnMs = 1_000;
 const scopes = new RunScopes<Contender>();
 
 /** One call of `update` or `transact`. */
@@ -56,6 +58,8 @@ export class Contender {
   /** For messages: the last subject whose condition has failed, or whose queue this call has joined. */
   #contended: Subject | undefined;
   #position: KeyQueuePosition | undefined;
+  /** When `#position` got its turn, in the clock's monotonic time. */
+  #turnSinceMs = 0;
   #isInCallback = false;
   /** False for a `run` without a scope: the calls inside it could not avoid waiting for it. */
   #mayQueue = true;
@@ -85,6 +89,8 @@ export class Contender {
         // The random pause spreads the competitors. It shrinks with each conflict, so that the oldest tends to win.
         const pauseMs = Math.random() * Math.min(pauseMsMax, (8 * this.#writeMs) / this.#conflicts);
         const hasQueued = this.#isQueued || this.#conflicts > 1;
+        // A slow call that keeps losing to another process would starve the calls behind it.
+        if (clock.monotonic() - this.#turnSinceMs > turnMs) this.link.contendedKeys.leave(this.#position);
         if (hasQueued && pauseMs >= 1) await sleep(pauseMs, this.#ended.signal, { clock });
       }
     } finally {
@@ -115,8 +121,10 @@ export class Contender {
     const isFirstRead = this.#reads.size === 0;
     this.#reads.set(path, subject);
     if (!isFirstRead) return;
+    const held = this.#position;
     this.#queue(subject, path);
     if (this.#position?.state === "waiting") await unlessAborted(this.#position.ready, this.#ended.signal);
+    if (this.#position !== held) this.#turnSinceMs = this.link.clock.monotonic();
   }
 
   /** Awaits the program's callback until the call ends. What it throws is passed on unchanged. */

@@ -60,6 +60,25 @@ describe("transact on a busy key", () => {
     expect([runs, await client.getJson("a")]).to.deep.equal([2, 2]);
   });
 
+  for (const writes of ["a", "order"])
+    it(`keeps a losing call's turn for a second, and then lets those that wait go first, if it writes ${writes}`, async () => {
+      const { client, other, cluster } = stage;
+      const repeated = gate();
+      let runs = 0;
+      const runsBeforeUpdate = repeated.opened.then(() => client.update("a", () => runs));
+      const slow = client.transact(async (tx) => {
+        await tx.get("a");
+        tx.put(writes, "0");
+        if (++runs === 2) repeated.open();
+        if (runs === 7) return;
+        await other.increment("a");
+        await cluster.advance(400);
+      });
+      await slow;
+      // The first run has no turn, and the next three take 1.2 s.
+      expect(await runsBeforeUpdate).to.equal(4);
+    });
+
   it("repeats until timeoutMs", async () => {
     const { client, other, cluster } = stage;
     const run = async (tx: OpenTransaction): Promise<void> => {
