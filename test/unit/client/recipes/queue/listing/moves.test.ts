@@ -3,6 +3,7 @@
  * A listing has each item once that moves among the waiting keys meanwhile.
  */
 
+import { mock } from "node:test";
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import { queueStage } from "../../../../../support/client/queue-stage.ts";
@@ -44,6 +45,33 @@ describe("a listing of items that move", () => {
         expect(listed).to.have.deep.members([...ids.map((id) => [id, 0]), ["last", "new"]]);
       });
     }
+
+  for (const selection of [{}, { group: "g" }, { orderingKey: "k" }])
+    it(`has each item of ${JSON.stringify(selection)} once if the history keeps no revision between two reads`, async () => {
+      const { client } = stage.cluster;
+      const options = { ...selection, group: selection.group && { id: selection.group, concurrency: 1 } };
+      await stage.queue.addMany(ids.map((id) => ({ id: `other-${id}`, value: 0 })));
+      await addAll(options);
+      const listPage = client.listPage.bind(client);
+      mock.method(client, "listPage", (...given: Parameters<typeof listPage>) => listPage(...given).finally(compact));
+      const listed = await Array.fromAsync(stage.queue.list("waiting", selection), ({ id }) => id);
+      expect(listed).to.deep.equal(
+        Object.keys(selection).length > 0 ? ids : [...ids.map((id) => `other-${id}`), ...ids],
+      );
+    });
+
+  it("has a line's item that becomes its front after a compaction, and none of another line", async () => {
+    await addAll({ orderingKey: "k" });
+    const listed: string[] = [];
+    for await (const { id } of stage.queue.list("waiting", { orderingKey: "k" })) {
+      listed.push(id);
+      if (id !== ids[1]) continue;
+      for (const earlier of ids.slice(0, -1)) await stage.queue.remove(earlier);
+      await stage.queue.add(0, { id: "other", orderingKey: "l" });
+      await compact();
+    }
+    expect(listed).to.deep.equal([...ids.slice(0, listed.length - 1), ids.at(-1)]);
+  });
 
   it("has the items that a take moves to the lane of their priority", async () => {
     await addAll({ delay: "1m", priority: 5 });
