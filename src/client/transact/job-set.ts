@@ -10,6 +10,7 @@ import { expectJson } from "../call/cluster-link.ts";
 import type { Contender } from "../call/contender.ts";
 import { type AttemptEnding, attemptOfHeld, type ForeignCommit, type Job, notHeld } from "../recipes/queue/job.ts";
 import { badRequest } from "../support/call-error.ts";
+import type { WriteSet } from "./write-set.ts";
 
 /** Sends the commit with further compares and operations. False if it certainly was not applied, because of a conflict. */
 type Send = (fences: readonly Compare[], endings: readonly Operation[]) => Promise<boolean>;
@@ -21,6 +22,8 @@ interface FencedEnding extends AttemptEnding {
 export class JobSet {
   /** By the attempt's slot and fence. */
   readonly #dones = new Map<string, (commit: ForeignCommit) => Promise<boolean>>();
+  /** The ids of the jobs, by their items' keys. */
+  readonly #ids = new Map<string, string>();
 
   get isEmpty(): boolean {
     return this.#dones.size === 0;
@@ -32,6 +35,16 @@ export class JobSet {
     if (!attempt)
       throw badRequest(`the job is ${formatValue(job)}, and has to be from a queue's work of the same copy of Balsa`);
     this.#dones.set(`${String(job.held.key)} ${job.fence}`, attempt.prepareDone(result));
+    this.#ids.set(attempt.itemKey, job.id);
+  }
+
+  /** The node would reject the commit too, but could name only one of the queue's keys. */
+  checkNotAddedBy(writes: WriteSet): void {
+    for (const [itemKey, id] of this.#ids)
+      if (writes.adds(itemKey))
+        throw badRequest(
+          `tx.done and tx.add both have the item ${formatValue(id)}; add another id, or call job.postpone to run it again`,
+        );
   }
 
   /** Resolves as `send` does. Fails with `PRECONDITION_FAILED` if a job has lost its item. */

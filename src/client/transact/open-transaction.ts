@@ -147,6 +147,7 @@ export class TransactionAttempt {
     await Promise.allSettled(this.#results);
     await this.#reads.complete();
     if (this.#isUsedLate) throw badRequest(lateUse);
+    this.jobs.checkNotAddedBy(this.writes);
   }
 
   read<T>(method: string, given: IArguments, parse: (value: Uint8Array, key: Uint8Array) => T): Promise<T | undefined> {

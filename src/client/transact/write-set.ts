@@ -46,6 +46,10 @@ export class WriteSet {
     if (!this.#additions.has(name)) this.#additions.set(name, operation);
   }
 
+  adds(itemKey: string): boolean {
+    return this.#additions.has(itemKey);
+  }
+
   /** Calls `read` for the keys that keep their stored lifetime. */
   async operations(read: (key: Uint8Array) => Promise<Item | undefined>): Promise<Operation[]> {
     const writes = [...this.#writes.values()].map(async ({ key, value, lifetime }): Promise<Operation> => {

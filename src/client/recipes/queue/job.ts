@@ -64,6 +64,8 @@ export interface ForeignCommit {
 
 /** What `tx.done` needs of an attempt. */
 export interface OpenAttempt {
+  /** The key of the item's value. */
+  readonly itemKey: string;
   /** Checks the result, and returns a function that commits the acknowledgement, and resolves as `send` does. */
   prepareDone(result: unknown): (commit: ForeignCommit) => Promise<boolean>;
 }

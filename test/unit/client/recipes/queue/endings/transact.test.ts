@@ -181,9 +181,28 @@ describe("tx.done", () => {
 
   it("is rejected beside an addition of the job's own id, which would be lost", async () => {
     const { job } = await holdOne();
-    const call = stage.cluster.client.transact((tx) => [tx.done(job), tx.add(stage.queue, 2, { id: job.id })]);
-    expect(await failureOf(call)).to.include({ code: "BAD_REQUEST" });
+    const { client } = stage.cluster;
+    const steps = [(tx: OpenTransaction) => tx.done(job), (tx: OpenTransaction) => tx.add(stage.queue, 2, { id: "a" })];
+    for (const order of [steps, steps.toReversed()]) {
+      const failure = await failureOf(client.transact((tx) => order.map((step) => step(tx))));
+      expect(failure).to.include({ code: "BAD_REQUEST", outcome: "not-applied" });
+      expect(String(failure)).to.include('tx.done and tx.add both have the item "a"').and.not.include("balsa/");
+    }
     expect(await stage.queue.count("running")).to.equal(1);
+    await client.transact((tx) => [tx.done(job), tx.add(client.queue("other"), 2, { id: "a" })]);
+    expect(await client.queue("other").count("waiting")).to.equal(1);
+  });
+
+  it("asks for an await if the worker's function has returned first, as done and postpone do", async () => {
+    const { job, finish } = await holdOne();
+    finish();
+    await stage.settle();
+    for (const end of [() => chargeFor(job), () => job.done(), () => job.postpone("1s")]) {
+      const failure = await failureOf(end());
+      expect(failure).to.include(lost);
+      expect(String(failure)).to.include("await this call in that function");
+    }
+    expect([await usage(), await stage.queue.counts()]).to.deep.equal([undefined, empty]);
   });
 
   it("waits for a done in flight only until its own timeout", async () => {
