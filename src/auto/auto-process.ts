@@ -90,7 +90,7 @@ export class AutoProcess implements ExitHook {
       const isPrivate = checked.access === "private";
       const localToken = checked.access && (await (isPrivate ? directory.ensureToken() : directory.readToken()));
       if (isPrivate && localToken && isProjectDirectory(options.data, ".", process.env))
-        defaultLog?.linkConsoleWith(localToken);
+        defaultLog?.linkConsoleWith(localToken, process.stderr, process.env);
       const environment = { ...singleNodeEnvironment, localToken, isPrivate, ...overrides };
       const { node, handOver, ...shared } = checked;
       const given = givenAddresses(node);

@@ -7,6 +7,7 @@
 import { startBackgroundTimer } from "../base/async/timer.ts";
 import { seeSymptom } from "../base/errors/symptoms.ts";
 import { auditedWrite, type LogFields, type LogLine } from "../base/logger.ts";
+import type { Variables } from "../cluster/options/variables.ts";
 import { alonePrefix } from "./setup/alone.ts";
 
 /** A usual start ends within this time, and prints nothing. */
@@ -35,9 +36,12 @@ export class DefaultLog {
     }
   };
 
-  /** Adds the token to the console's link, as a fragment, which reaches no server. A program's `log` never gets it. */
-  linkConsoleWith(token: string): void {
-    this.#consoleFragment = `#token=${token}`;
+  /**
+   * Adds the token to the console's link, as a fragment, which reaches no server. Only a terminal gets it: a file, a pipe
+   * and the terminal of a CI job keep the line for other readers. A program's `log` never gets it.
+   */
+  linkConsoleWith(token: string, { isTTY }: { readonly isTTY?: boolean }, env: Variables): void {
+    if (isTTY === true && (env["CI"] ?? "") === "") this.#consoleFragment = `#token=${token}`;
   }
 
   /** Call it when `auto` has resolved or rejected. */

@@ -3,6 +3,7 @@
  * The addresses of an instance that runs alone, and the line that it prints.
  */
 
+import { join } from "node:path";
 import { parseAddress } from "../../base/address/address.ts";
 import { StartError } from "../../base/errors/balsa-error.ts";
 import { chooseAddresses, type InstanceAddresses } from "../addresses.ts";
@@ -10,10 +11,16 @@ import type { Owner } from "../directory.ts";
 
 export const alonePrefix = "running alone: ";
 
-export function aloneLine({ name, url }: Owner, directory: string, skipsBackups = false, hasConsole = true): string {
+export function aloneLine(
+  { name, url, isPrivate }: Owner,
+  directory: string,
+  skipsBackups = false,
+  hasConsole = true,
+): string {
+  const token = isPrivate === true ? `. Its token is in ${join(directory, "auto", "token")}` : "";
   const ui = hasConsole ? `. Its console is at ${url}/ui` : "";
   const backups = skipsBackups ? ". It saves no backups, because BALSA_BACKUP_DIR is not set" : "";
-  return `${alonePrefix}"${name}" is at ${url}, with its data in ${directory}${backups}. Set BALSA_PEER to form a cluster${ui}`;
+  return `${alonePrefix}"${name}" is at ${url}, with its data in ${directory}${backups}. Set BALSA_PEER to form a cluster${token}${ui}`;
 }
 
 /** The ports of the directory's last run if they are free, else any. Throws a StartError if a given port is taken. */

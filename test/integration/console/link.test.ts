@@ -3,6 +3,7 @@
  * The console's link that an app prints, in a real Chromium.
  */
 
+import { spawnSync } from "node:child_process";
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect } from "chai";
@@ -29,26 +30,46 @@ describe("the console's link of a single app", function () {
     }
   });
 
-  /** `options` is code. */
-  async function linkOf(options = ""): Promise<URL> {
-    const program = `import { auto } from "${import.meta.resolve("balsa")}";
-      await auto({ name: "shop", ${options} });`;
-    const child = new Child(process.execPath, ["--input-type=module", "-e", program], { cwd, env: {} });
+  const programOf = (options: string): string => `import { auto } from "${import.meta.resolve("balsa")}";
+    await auto({ name: "shop", ${options} });`;
+
+  async function lineOf(child: Child): Promise<string> {
     children.push(child);
-    const printed = (): string | undefined => /console is at (\S+)\n/.exec(String(child.output("stderr")))?.[1];
-    return new URL(await until("it prints the link", printed, 60_000));
+    return await until(
+      "it prints the link",
+      () => /running alone: .*(?=\r?\n)/.exec(String(child.output("both")))?.[0],
+      60_000,
+    );
   }
 
-  it("has the token only for .balsa, and only on stderr", async () => {
-    const { hash } = await linkOf();
+  /** `options` is code. */
+  async function linkOnTerminal(test: Mocha.Context, options = ""): Promise<URL> {
+    if (process.platform !== "linux" || spawnSync("script", ["--version"]).status !== 0)
+      skip(test, "it needs the program script of util-linux");
+    const env = { PATH: process.env["PATH"], NODE: process.execPath, PROGRAM: programOf(options) };
+    const command = 'exec "$NODE" --input-type=module -e "$PROGRAM"';
+    const line = await lineOf(new Child("script", ["-qec", command, "/dev/null"], { cwd, env }));
+    return new URL(line.slice(line.lastIndexOf(" ") + 1));
+  }
+
+  it("has the token only for .balsa, and only on stderr", async function () {
+    const { hash } = await linkOnTerminal(this);
     expect(`${hash}\n`).to.equal(`#token=${await readFile(join(cwd, ".balsa/shop/auto/token"), "utf8")}`);
     for (const options of ["log: ({ message }) => console.error(message)", 'data: "data"'])
-      expect((await linkOf(options)).hash, options).to.equal("");
+      expect((await linkOnTerminal(this, options)).hash, options).to.equal("");
+  });
+
+  it("names only the token's file in a pipe", async () => {
+    const line = await lineOf(
+      new Child(process.execPath, ["--input-type=module", "-e", programOf("")], { cwd, env: {} }),
+    );
+    const file = /Its token is in (.+)\. Its console is at \S+\/ui$/.exec(line)?.[1] ?? expect.fail(line);
+    expect(line).to.not.include((await readFile(file, "utf8")).trim());
   });
 
   it("signs in, and leaves the address", async function () {
     const path = findChromium() ?? skip(this, "no Chromium is on the PATH, and CHROMIUM names none");
-    const link = await linkOf();
+    const link = await linkOnTerminal(this);
     await using browser = await launchChromium(path);
     for (const isOpenAlready of [false, true]) {
       const page = await browser.newPage();

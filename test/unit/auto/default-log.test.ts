@@ -7,6 +7,20 @@ describe("auto without a log", () => {
   const useFakeClock = fakeClocks();
   const line = (level: LogLine["level"], message: string): LogLine => ({ level, message, actor: "main", fields: {} });
 
+  it("adds the token to the console's link only on a terminal outside CI", () => {
+    const printed = (stream: { isTTY?: boolean }, env: Record<string, string>): string => {
+      const lines: string[] = [];
+      const defaultLog = new DefaultLog((text) => lines.push(text));
+      defaultLog.linkConsoleWith("secret", stream, env);
+      defaultLog.log(line("info", "running alone: http://127.0.0.1:1/ui"));
+      defaultLog.endStart();
+      return lines.join();
+    };
+    expect(printed({ isTTY: true }, {})).to.match(/\/ui#token=secret$/);
+    expect(printed({}, {})).to.match(/\/ui$/);
+    expect(printed({ isTTY: true }, { CI: "true" })).to.match(/\/ui$/);
+  });
+
   it("prints warnings and errors, and after five seconds what it waits for", () => {
     const [clock, lines] = [useFakeClock(), [] as string[]];
     const { log } = new DefaultLog((text) => lines.push(text));
