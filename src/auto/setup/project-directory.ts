@@ -20,7 +20,7 @@ const testFolder = ".test";
 export async function makeProjectDirectory(cwd: string, name: string, env: Variables): Promise<string> {
   const folder = resolve(cwd, ".balsa");
   await makeDataDirectory(folder);
-  await createFile(join(folder, ".gitignore"), "*\n");
+  await hideFromGit(folder);
   return join(projectFolder(cwd, env), folderNameOf(name));
 }
 
@@ -51,9 +51,10 @@ function isTest(env: Variables): boolean {
   return variableValue(env["NODE_TEST_CONTEXT"], "string") !== undefined || process.execArgv.includes("--test");
 }
 
-/** Leaves an existing file as it is. */
-async function createFile(file: string, content: string): Promise<void> {
-  await writeFile(file, content, { flag: "wx" }).catch((cause: unknown) => {
+/** Adds a `.gitignore` that also covers itself. Leaves an existing one as it is. Throws a StartError. */
+export async function hideFromGit(directory: string): Promise<void> {
+  const file = join(directory, ".gitignore");
+  await writeFile(file, "*\n", { flag: "wx" }).catch((cause: unknown) => {
     if (errorCode(cause) !== "EEXIST") throw unwritableError(`${file} cannot be written: ${errorCode(cause)}`, cause);
   });
 }

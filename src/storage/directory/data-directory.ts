@@ -40,6 +40,8 @@ const identityVersion = 2;
 /** The identity's format version in a directory whose log is still in LevelDB. */
 const identityVersionBeforeSegments = 1;
 const identityName = "identity.json";
+/** Starts the name of the file that `makeDataDirectory` writes and removes again. */
+export const probePrefix = ".writable-";
 const lostIdentityAdvice =
   "The directory cannot be used without it: move it away, and start the node with --join URL of a member, which resyncs it";
 
@@ -208,7 +210,7 @@ function anotherProcessUses(path: string): string {
 async function makeWritable(path: string): Promise<void> {
   try {
     await makeDirectoryDurably(path);
-    const probe = join(path, `.writable-${newIncarnation()}`);
+    const probe = join(path, probePrefix + newIncarnation());
     await (await open(probe, "wx", privateFileMode)).close();
     await rm(probe);
   } catch (error) {

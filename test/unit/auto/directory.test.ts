@@ -1,4 +1,4 @@
-import { mkdir, readdir, rename, writeFile } from "node:fs/promises";
+import { mkdir, readdir, readFile, rename, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect } from "chai";
 import { emptyRecord } from "../../../src/auto/decide/types.ts";
@@ -27,6 +27,19 @@ describe("the directory of an instance", () => {
     expect(String(await failureOf(directory.readRecord()))).to.match(/StartError.*instance\.json is damaged/);
   });
 
+  for (const names of [[], [".gitkeep", "lost+found"], [".writable-of-another-process"]])
+    it(`is hidden from git if it holds only [${names.join(", ")}]`, async () => {
+      await create(...names);
+      await Promise.all([InstanceDirectory.open(root), InstanceDirectory.open(root)]);
+      expect(await readFile(join(root, ".gitignore"), "utf8")).to.equal("*\n");
+    });
+
+  it("does not hide other files from git", async () => {
+    await create(".gitkeep", "app.js");
+    await InstanceDirectory.open(root);
+    expect(await readdir(root)).to.not.include(".gitignore");
+  });
+
   it("has one holder of its lock at a time", async () => {
     const directory = await InstanceDirectory.open(root);
     const release = await directory.tryLock();
@@ -45,7 +58,7 @@ describe("the directory of an instance", () => {
     await rename(join(root, "identity.json"), join(root, "auto", "retiring", "identity.json"));
 
     expect(await directory.hasNode()).to.equal(false);
-    expect(await readdir(root)).to.have.members(["auto", "notes.txt"]);
+    expect(await readdir(root)).to.have.members([".gitignore", "auto", "notes.txt"]);
     const [dropped = ""] = await readdir(join(root, "auto"));
     expect(await readdir(join(root, "auto", dropped))).to.have.members(["identity.json", "log"]);
     await directory.removeRetiredNodes();
