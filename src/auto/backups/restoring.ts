@@ -33,8 +33,10 @@ import {
   conflictObstacle,
   dataTraceObstacle,
   foundingWarnings,
+  loneAppObstacle,
   lostBackupsError,
   olderBackupObstacle,
+  outrankedObstacle,
   unlistedObstacle,
   withoutRestoreObstacle,
 } from "./messages.ts";
@@ -66,34 +68,33 @@ export function prepareRestore(step: BackupsStep): void {
   const founding = foundingToCheck(situation);
   const replacement = replacementOf(step, assessment, founding?.replaces ?? replacedClusterId(situation));
   state.restoring.unreplaceable = typeof replacement === "string" ? replacement : null;
-  state.restoring.bypassed = bypassedFiles(step, assessment);
+  state.restoring.bypassed = bypassedFiles(state, assessment);
   if (founding !== null) checkFounding(step, founding, assessment, replacement);
   if (situation.record.stage.kind !== "empty") return;
-  const restoresNothing = state.restoring.bypassed !== null || foreignParent(state, assessment) !== undefined;
+  const isBypassing = state.restoring.bypassed !== null;
+  const isBlocked = !isBypassing && foreignParent(state, assessment) !== undefined;
   // A newcomer to a running cluster fetches nothing.
-  if (obstacleInList(situation) !== null || restoresNothing) state.restoring.quiet = null;
+  if (obstacleInList(situation) !== null || isBlocked) state.restoring.quiet = null;
   else {
     watchForChange(step, assessment.founding.fingerprint);
-    if (ensureChangesFolded(step, assessment, replacement === null)) fetchBest(step);
+    if (!isBypassing && ensureChangesFolded(step, assessment, replacement === null)) fetchBest(step);
   }
 }
 
 /**
  * Whether the instance runs alone, and has `restore` only by default. Several such apps may share a name and a destination,
- * as on a developer's machine. So it never waits for another cluster or for an operator's choice.
+ * as on a developer's machine. So no other cluster delays its start from its own disk, and none that ran without
+ * `restore` delays its founding.
  */
 export function bypassesOthers({ isAlone, isRestoreImplied, required }: BackupsConfig): boolean {
   return isAlone && isRestoreImplied === true && required !== true;
 }
 
 /** Describes the files beside which such an instance starts empty; null if there are none. */
-function bypassedFiles({ state, nowMs }: BackupsStep, assessment: Assessment): string | null {
-  if (!bypassesOthers(state.config)) return null;
-  // A node that stops is awaited, since its final backup is about to arrive.
-  if (newKeepAlives(state, nowMs).some((count) => !isStoppingCount(count)))
-    return "the backups of a cluster with this name that still runs";
-  if (assessment.conflict !== null) return "the backups of two clusters with this name";
-  const { names } = assessment.founding;
+function bypassedFiles(state: BackupsState, assessment: Assessment): string | null {
+  const { names, loneApp } = assessment.founding;
+  // An empty cluster would outrank the app's, and be restored in its place from then on.
+  if (!bypassesOthers(state.config) || loneApp !== undefined) return null;
   const foreign = foreignParent(state, assessment)?.backups[0]?.name;
   const file = names.length === 0 ? state.files.listing?.older[0] : foreign;
   return file === undefined ? null : `backups that were saved without backups.restore, such as ${file}`;
@@ -228,9 +229,7 @@ function checkFounding(
     own.markedAtMs = nowMs;
   }
   if (own.outcome !== null || !ensureListedAfter(step, own.markedAtMs)) return;
-  // The files of a cluster that runs change all the time.
-  const isBypassing = restoring.bypassed !== null && lineage?.restore?.backup === null;
-  own.outcome = isBypassing || founding.fingerprint === lineage?.restore?.fingerprint ? "confirmed" : "withdrawn";
+  own.outcome = founding.fingerprint === lineage?.restore?.fingerprint ? "confirmed" : "withdrawn";
 }
 
 /** Call it in every step. It also runs after the instance has settled, in its own cluster or in another. */
@@ -307,9 +306,16 @@ function isInUse(state: BackupsState, nowMs: number): boolean {
   return newKeepAlives(state, nowMs).length > 0;
 }
 
-/** Undefined unless a destination without backups has a file that only follows one. */
-function lostDataOf({ files, config }: BackupsState, assessment: Assessment | undefined): string | undefined {
-  const trace = assessment?.founding.names.length === 0 ? files.names.values().find(followsBackup) : undefined;
+/** Undefined unless there is nothing to restore, and yet an app that ran alone has a backup, or a file only follows one. */
+function lostDataOf(
+  { files, config, restoring }: BackupsState,
+  assessment: Assessment | undefined,
+): string | undefined {
+  if (assessment === undefined) return undefined;
+  const { names, loneApp } = assessment.founding;
+  if (names.length > 0 && restoring.bypassed === null) return undefined;
+  if (loneApp?.isDismissed === false) return loneAppObstacle(config, loneApp.backup);
+  const trace = files.names.values().find(followsBackup);
   return trace && dataTraceObstacle(config, trace);
 }
 
@@ -333,12 +339,12 @@ export function viewsOf(state: BackupsState, nowMs: number): { backups: BackupVi
     resumed: restorable?.resumed ?? [],
     obstacle: obstacleOf(state, assessment, nowMs),
     verified: fetch?.state === "verified" ? fetch.name : null,
-    hasWaited: founding?.isEmpty === true || isQuiet || isBypassing,
+    hasWaited: founding?.isEmpty === true || isQuiet || (isBypassing && founding?.mayBeInUse === false),
   };
   const destination = {
     location: config.location,
     isBackupRequired: config.required === true,
-    lostData: isBypassing ? undefined : lostDataOf(state, assessment),
+    lostData: lostDataOf(state, assessment),
     highestRank: founding?.highestRank ?? 0,
     parentHasOrigin: founding?.parent?.origin !== undefined,
     fingerprint: founding?.fingerprint ?? "",
@@ -355,18 +361,30 @@ function obstacleOf(state: BackupsState, assessment: Assessment | undefined, now
   // A listing stays in use while the next one runs.
   const isFresh = nowMs < listedFromMs + listingAgeMsMax + 3 * (listedAtMs - listedFromMs);
   if (assessment === undefined || !isFresh) return `is waiting for ${config.location} to list the backups`;
-  if (restoring.bypassed !== null) return null;
   if (assessment.conflict !== null) return conflictObstacle(config, assessment.history, assessment.conflict);
   if (restoring.unreplaceable !== null)
     return `cannot replace its cluster: ${restoring.unreplaceable}. To restore anyway, restart all on empty directories`;
-  const foreign = foreignParent(state, assessment);
-  if (foreign !== undefined) return withoutRestoreObstacle(config, foreign);
-  const older = files.listing?.older[0];
-  if (assessment.founding.names.length === 0 && older !== undefined) return olderBackupObstacle(config, older);
+  const foreign = restoring.bypassed === null ? foreignBackupsObstacle(state, assessment) : null;
+  if (foreign !== null) return foreign;
   if (nowMs < restoring.pause.untilMs)
     return `has withdrawn a founding, because the backups in ${config.location} changed`;
+  if (restoring.bypassed !== null) return null;
   const chain = chainBeforeFounding(state, assessment);
   if (chain !== null) return foldObstacle(state, chain, isInUse(state, nowMs));
   const { name, failure = null } = restoring.fetch ?? {};
   return failure === null ? null : `cannot restore ${name} from ${config.location}: ${failure}`;
+}
+
+/** Null unless the backups to restore were saved without `restore`. */
+function foreignBackupsObstacle(state: BackupsState, assessment: Assessment): string | null {
+  const { files, config } = state;
+  const { names, loneApp } = assessment.founding;
+  const foreign = foreignParent(state, assessment);
+  if (foreign === undefined) {
+    const older = files.listing?.older[0];
+    return names.length === 0 && older !== undefined ? olderBackupObstacle(config, older) : null;
+  }
+  return config.isAlone && loneApp !== undefined
+    ? outrankedObstacle(config, assessment.history, loneApp.cluster, foreign)
+    : withoutRestoreObstacle(config, foreign);
 }

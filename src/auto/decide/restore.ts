@@ -19,6 +19,10 @@ import type {
 /** For how long a destination must not change before a founding that lacks the final backups of a majority. */
 export const quietMsMin = 30_000;
 
+/** For a founding beside a cluster that still runs. */
+export const inUseAdvice =
+  "Stop that cluster first, or give a preview or another environment its own name or destination. If both have peers, you can also list them together";
+
 export interface RestorePlan {
   readonly backup: NamedBackup;
   /** The ids of the instances that load it, in order. They are the first voters. */
@@ -73,9 +77,8 @@ function obstacleToEmptyStart({ options, destination }: Situation): string | nul
 
 function describeQuietWait({ options, destination }: Situation): string {
   const place = `the name "${options.name}" and the backups in ${destination?.location}`;
-  const remedy = "Stop that cluster, list its instances among the peers, or give this one another name or destination";
   if (destination?.isInUse === true)
-    return `another cluster uses ${place}, and still runs or saves its final backups. ${remedy}`;
+    return `another cluster uses ${place}, and still runs or saves its final backups. ${inUseAdvice}`;
   return (
     `no majority of the last voters has saved a final backup, and uploads get ${quietMsMin / 1_000} s to finish. ` +
     `If another cluster uses ${place}, this one waits until it has stopped`

@@ -77,7 +77,8 @@ Example:
 
 const dismissHelp = `
 Ends the alarm about this backup, and about the earlier backups of its cluster. It adds one empty file, and the backups stay.
-To get their writes back, see balsa snapshot restore --into.
+With --alone, it also lets a new cluster with peers start empty beside this backup.
+To get the writes back, see balsa snapshot restore --into.
 
 Example:
   balsa backups dismiss FILE --name shop --backup-dir s3://acme-backups/shop`;

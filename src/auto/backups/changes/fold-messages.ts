@@ -3,7 +3,7 @@
  * What an instance tells an operator about folding. The caller puts the instance's address before an obstacle.
  */
 
-import { quietMsMin } from "../../decide/restore.ts";
+import { inUseAdvice, quietMsMin } from "../../decide/restore.ts";
 import type { BackupsConfig } from "../state.ts";
 import type { Chain } from "./chain.ts";
 import { foldOf } from "./fold-plan.ts";
@@ -21,7 +21,7 @@ export function describeFold({ location }: BackupsConfig, { base, files }: Chain
 export function inUseObstacle({ name, location }: BackupsConfig): string {
   return (
     `finds that another cluster uses the name "${name}" and the backups in ${location}, and still runs or saves its ` +
-    "final backups. Stop that cluster, list its instances among the peers, or give this one another name or destination"
+    `final backups. ${inUseAdvice}`
   );
 }
 

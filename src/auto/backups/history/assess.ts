@@ -21,10 +21,12 @@ import {
 import {
   type BackupHistory,
   type ClusterHistory,
+  clustersWithRestore,
   compareRanks,
   hasRunWithRestore,
   highestRank,
   isDismissed,
+  lastStateOf,
   latestPeriodic,
   markersAmong,
   parseBackupHistory,
@@ -79,10 +81,20 @@ export interface FoundingAssessment extends Pick<BackupView, "names" | "resumed"
   readonly isBorrowed: boolean;
   /** The most advanced backup of an instance that ran alone, if it is newer than these. */
   readonly newerAlone: NamedBackup | undefined;
+  /** The latest cluster that has run alone with `restore`, and has a backup or continues one. */
+  readonly loneApp: LoneApp | undefined;
+  /** Whether a cluster of the series has run with `restore`, or has no backup and so may be about to. */
+  readonly mayBeInUse: boolean;
   readonly highestRank: number;
   readonly isEmpty: boolean;
   /** Changes with every file that another cluster adds or removes, except for the fold of a listed change file. */
   readonly fingerprint: string;
+}
+
+interface LoneApp {
+  readonly cluster: ClusterHistory;
+  readonly backup: NamedBackup;
+  readonly isDismissed: boolean;
 }
 
 export interface MemberAssessment {
@@ -148,10 +160,21 @@ function assessFounding(
     needsExplicitRestore: parent !== undefined && !hasRunWithRestore(source, parent),
     isBorrowed: isBorrowed && parent !== undefined,
     newerAlone: alone !== undefined && alone.timeMs > (parent?.backups[0]?.timeMs ?? 0) ? alone : undefined,
+    loneApp: loneAppOf(isAlone ? history : other),
+    mayBeInUse:
+      clustersWithRestore(history).length > 0 || history.clusters.values().some(({ backups }) => backups.length === 0),
     highestRank: Math.max(highestRank(history), highestRank(source)),
     isEmpty: names.length === 0 && parent === undefined,
     fingerprint: shortHash(withoutFolds(names).sort().join() + (listing.hidden || "")),
   };
+}
+
+function loneAppOf(history: BackupHistory): LoneApp | undefined {
+  for (const cluster of clustersWithRestore(history)) {
+    const backup = lastStateOf(history, cluster);
+    if (backup !== undefined) return { cluster, backup, isDismissed: isDismissed(history, backup) };
+  }
+  return undefined;
 }
 
 /** A founding uploads its fold after the wait for a quiet destination, which must not start again. */

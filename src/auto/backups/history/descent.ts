@@ -170,7 +170,7 @@ export function openConflicts(history: BackupHistory): Conflict[] {
 
 /**
  * The open conflicts that put the cluster to restore in doubt: it continues one side, and both have run with `restore`.
- * An instance that starts empty beside a conflict never settles it. If all counted, it would start empty at every deploy.
+ * An instance that runs alone may have started empty beside other conflicts, which must not stall its next deploy.
  */
 export function conflictsOfRestorable(history: BackupHistory): Conflict[] {
   const restorable = restorableCluster(history);

@@ -154,12 +154,22 @@ export function restorableCluster(history: BackupHistory): ClusterHistory | unde
  */
 export function hasRunWithRestore(history: BackupHistory, cluster: ClusterHistory): boolean {
   const chain = ancestry(history, currentCluster(history) ?? cluster);
-  const marked = new Set(
-    history.markers.map(({ kind, clusterId }) => ["started", "alive"].includes(kind) && clusterId),
-  );
-  return [cluster, ...chain.slice(0, chain.indexOf(cluster) + 1)].some(
-    ({ clusterId, backups }) => marked.has(clusterId) || backups.some(({ final }) => final !== null),
-  );
+  return [cluster, ...chain.slice(0, chain.indexOf(cluster) + 1)].some(showsRestore(history));
+}
+
+/** The clusters whose own files show that they have run with `restore`, the highest rank first. */
+export function clustersWithRestore(history: BackupHistory): ClusterHistory[] {
+  return [...history.clusters.values()].filter(showsRestore(history));
+}
+
+function showsRestore({ markers }: BackupHistory): (cluster: ClusterHistory) => boolean {
+  const marked = new Set(markers.map(({ kind, clusterId }) => ["started", "alive"].includes(kind) && clusterId));
+  return ({ clusterId, backups }) => marked.has(clusterId) || backups.some(({ final }) => final !== null);
+}
+
+/** The cluster's most advanced backup, or else that of its nearest ancestor with one. */
+export function lastStateOf(history: BackupHistory, cluster: ClusterHistory): NamedBackup | undefined {
+  return cluster.backups[0] ?? ancestry(history, cluster).find(({ backups }) => backups.length > 0)?.backups[0];
 }
 
 /** A new cluster or choice must exceed this generation. 0 for an empty series. */

@@ -25,11 +25,6 @@ const noticeMs = 10_000;
 /** A recovery lists the destination at most this long before it converts, even with a slow store. */
 const searchMs = 10_000;
 
-/** Whether the cluster is of an app that runs alone, and has warned that it starts empty beside another. */
-function hasBypassed(cluster: Cluster): boolean {
-  return cluster.isAlone && hasWarned(cluster, /^this instance runs alone, and starts empty/);
-}
-
 export class Checker implements Witness {
   readonly continuous: ContinuousChecker;
   readonly #ledger: Ledger;
@@ -95,7 +90,7 @@ export class Checker implements Witness {
     if (!isAlone && parent?.isAlone === true) ledger.fail("separate series", `${id} starts from a laptop's backup`);
     const [previous] = ledger.ranked(isAlone);
     ledger.clusters.set(id, cluster);
-    if (previous !== undefined && !isRecovery && !ledger.hasForked && !isUnmarked(previous) && !hasBypassed(cluster))
+    if (previous !== undefined && !isRecovery && !ledger.hasForked && !isUnmarked(previous))
       this.#checkOrigin(world, cluster, previous);
     if (isRecovery && parent !== undefined) this.#checkRecovery(cluster, parent);
   }
@@ -245,7 +240,7 @@ export class Checker implements Witness {
     ledger.hasForked = true;
     const upSinceMs = cluster.upSinceMs ?? this.#nowMs;
     const isHidden = (sinceMs: number): boolean => this.#store.faultMsSince(sinceMs, ["down", "hung", "slow"]) > 0;
-    if (isUnmarked(successor) || isUnmarked(cluster) || hasBypassed(successor)) return;
+    if (isUnmarked(successor) || isUnmarked(cluster)) return;
     if (upSinceMs > successor.rankedAtMs + foundingMs / 9) {
       if (!isHidden(upSinceMs - foundingMs))
         ledger.fail("old disks serve no old data", `${clusterId} acknowledges ${write} after ${successor.id}`);

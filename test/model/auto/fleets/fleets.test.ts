@@ -102,7 +102,7 @@ describe("simulated fleets on one destination", function () {
     const plan = { ...healthy, replicas: 3, expect: 3, graceMs: 60_000, endings: ["close"] } as const;
     for (const [story, line] of [
       ["oldHost", "has given up the cluster"],
-      ["twoLoneApps", "runs alone, and starts empty"],
+      ["twoLoneApps", "another cluster uses"],
     ] as const) {
       const lines: string[] = [];
       const log = (one: string): void => void lines.push(one);

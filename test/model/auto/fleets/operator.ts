@@ -43,8 +43,10 @@ export class Operator {
       return fleet.running.filter(({ disk }) => disk.record?.stage.kind !== "settled");
     }
     const [, series] = /To start empty, move the files (\S+)\* away/.exec(advice) ?? [];
+    const [, lone] = /`balsa backups dismiss (\S+) [^`]* --alone`/.exec(advice) ?? [];
     if (damaged !== undefined) this.#moveAway(fleet, damaged);
     else if (series !== undefined) this.#moveAllAway(fleet, series, advice);
+    else if (lone !== undefined) this.#dismiss(lone, true);
     else if (choices.length > 0) this.#choose(fleet, this.#random.pick(choices), advice);
     else if (advice.includes("balsa recover")) this.#recover(fleet, hosts);
     if (advice.includes("restart all on empty directories")) return [...fleet.running];
@@ -69,10 +71,13 @@ export class Operator {
 
   /** Ends the alarms about backups that the log has named. */
   dismiss(): void {
-    for (const [, name = ""] of [...this.#ledger.warnings].join().matchAll(/`balsa backups dismiss (\S+)/g)) {
-      const backup = parseBackupName(name);
-      if (backup !== null) this.#store.add(dismissalMarker(seriesOf("app"), backup), null);
-    }
+    for (const [, name = ""] of [...this.#ledger.warnings].join().matchAll(/`balsa backups dismiss (\S+)/g))
+      this.#dismiss(name, false);
+  }
+
+  #dismiss(name: string, isAlone: boolean): void {
+    const backup = parseBackupName(name);
+    if (backup !== null) this.#store.add(dismissalMarker(seriesOf("app", isAlone), backup), null);
   }
 
   #moveAway({ world }: Fleet, name: string): void {

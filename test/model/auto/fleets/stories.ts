@@ -93,20 +93,24 @@ export const stories: Readonly<Record<StoryName, Story>> = {
     production.start({ count: 1 });
   },
 
-  /** A second app with the defaults runs alone beside the first. No operator helps it. */
+  /** An app with the defaults runs alone, and its successor starts before it stops. No operator helps. */
   *twoLoneApps(stage) {
-    const apps: Fleet[] = [];
-    const { nowMs, store, ledger } = stage;
-    for (const name of ["first", "second"]) {
-      const app = stage.newFleet(name, true);
-      apps.push(app);
-      app.start();
-      const serves = yield* stage.until(() => app.isServing, 60_000);
-      if (!serves && store.faultMsSince(nowMs) === 0 && store.damaged.size === 0)
+    const { nowMs, store, ledger, random } = stage;
+    function* serve(app: Fleet): Work<void> {
+      const serves = yield* stage.until(() => app.isServing, 120_000);
+      if (!serves && store.faultMsSince(nowMs) === 0 && store.damaged.size === 0 && !ledger.hasForked)
         ledger.fail("serves in the end", `an app that runs alone waits: ${app.running[0]?.instance?.lastWait}`);
-      yield* stage.pause(stage.random.below(15_000));
+      yield* stage.pause(random.below(15_000));
     }
-    for (const app of apps) yield* stage.stop(app);
+    const first = stage.newFleet("first", true);
+    first.start();
+    yield* serve(first);
+    const second = stage.newFleet("second", true);
+    second.start();
+    yield* stage.pause(random.pick([3_000, 20_000, 45_000]));
+    yield* stage.stop(first);
+    yield* serve(second);
+    yield* stage.stop(second);
   },
 
   /** Some or all processes are killed in the middle of a founding, and may lose their disks. */

@@ -1,9 +1,11 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import { awaitedFirstBackup } from "../../../../src/auto/backups/changes/first-backup.ts";
+import { choiceMarker, parseBackupHistory } from "../../../../src/auto/backups/history/history.ts";
 import { stoppingKeepAliveName } from "../../../../src/auto/backups/keep-alive.ts";
 import { onLogEndRead } from "../../../../src/auto/backups/starting.ts";
 import { alarmsOf } from "../../../../src/auto/backups/step.ts";
+import { seriesOf } from "../../../../src/auto/decide/backup-name.ts";
 import type { LogPosition, Poll } from "../../../../src/auto/decide/types.ts";
 import { hosting, member } from "../fixtures.ts";
 import { abandoned, changes, FoldRig, foldAt } from "./changes/fold-rig.ts";
@@ -171,21 +173,52 @@ describe("an instance that runs alone with the defaults of peers", () => {
     }
   });
 
-  for (const [found, files, isRunning] of [
-    ["a cluster with this name that still runs", crashed, true],
-    ["two clusters", [...withRestore(1), ...withRestore(2)], false],
-    ["saved without backups.restore", [...withoutRestore(1), ...withoutRestore(2)], false],
+  it("starts empty at once beside backups that were saved without restore, unless restore is explicit or required", () => {
+    const files = [...withoutRestore(1), ...withoutRestore(2)];
+    const rig = new Rig(files, lone);
+    expect([rig.found(5_000), parentOf(rig), rig.start(3_000).kind]).to.eql([true, null, "start"]);
+    expect(warningsOf(rig)).to.have.length(1);
+    expect(warningsOf(rig)[0]).to.match(/^warn this instance runs alone, and starts empty.*without backups\.restore/);
+    for (const config of [{ isAlone: true }, { ...lone, required: true }])
+      expect(new Rig(files, config).found(5_000)).to.equal(false);
+  });
+
+  for (const [what, files, parent] of [
+    ["and restores it", withRestore(2), clusterOf(2)],
+    ["although only a laptop has a backup", [...withoutRestore(1), ...ran(2, null)], null],
   ] as const)
-    it(`starts empty with a warning of "${found}", unless restore is explicit or required`, () => {
-      const found5s = (rig: Rig): boolean =>
-        rig.found(5_000, () => isRunning && rig.files.add(alive(1, "n1", epochMs + rig.nowMs)));
+    it(`waits until a running cluster has stopped, ${what}`, () => {
       const rig = new Rig(files, lone);
-      expect([found5s(rig), parentOf(rig), rig.start(3_000).kind]).to.eql([true, null, "start"]);
-      expect(warningsOf(rig)).to.have.length(1);
-      expect(warningsOf(rig)[0]).to.include("warn this instance runs alone, and starts empty").and.include(found);
-      for (const config of [{ isAlone: true }, { ...lone, required: true }])
-        expect(found5s(new Rig(files, config))).to.equal(false);
+      const beat = (): unknown => rig.nowMs % 10_000 === 0 && rig.files.add(alive(2, "n1", epochMs + rig.nowMs));
+      expect(rig.found(minute, beat)).to.equal(false);
+      expect(rig.lines.at(-1)).to.match(/Stop that cluster first, or give a preview .* its own name/);
+      expect([rig.found(minute), parentOf(rig)]).to.eql([true, parent]);
     });
+
+  for (const [what, files, chosen] of [
+    ["two histories", [...withRestore(1), ...withRestore(2)], 1],
+    ["a laptop's later backups", [...stopped, ...withoutRestore(2), ...withoutRestore(3)], 1],
+    [
+      "a laptop's backups that follow a restore",
+      [...withoutRestore(1), ...ran(2, from(1, 1)), ...withoutRestore(3)],
+      2,
+    ],
+  ] as const)
+    it(`waits for a choice beside ${what}, and then restores`, () => {
+      const rig = new Rig(files, lone);
+      expect(rig.found(minute)).to.equal(false);
+      expect(rig.lines.at(-1))
+        .to.include(`balsa backups choose ${clusterOf(chosen)}`)
+        .and.include("its own name");
+      rig.files.add(choiceMarker(series, parseBackupHistory(files), clusterOf(chosen)));
+      expect([rig.found(minute), parentOf(rig)]).to.eql([true, clusterOf(1)]);
+    });
+
+  it("waits if its backups were removed, also beside a laptop's", () => {
+    const rig = new Rig([...withoutRestore(2), ...ran(4, from(3, 1))], lone);
+    expect(rig.found(minute)).to.equal(false);
+    expect(rig.lines.at(-1)).to.include("shows that there was one");
+  });
 
   for (const [past, files] of [
     [
@@ -216,5 +249,33 @@ describe("an instance that runs alone with the defaults of peers", () => {
     expect(rig.start(2_000).kind).to.equal("start");
     expect(rig.named(".resumed")).to.have.length(1);
     expect(warningsOf(rig).join()).to.match(/^warn this instance runs alone, and starts from its disk.*backups choose/);
+  });
+});
+
+describe("a founding with peers beside the backups of an app that ran alone", () => {
+  const ofLoneApp = (files: readonly string[]): string[] =>
+    files.map((name) => name.replace(series, seriesOf("app", true)));
+  const laptop = ofLoneApp([originMarker(2, null, 0), backup(2, 1)]);
+
+  for (const [what, files] of Object.entries({ stopped, "was killed": crashed }))
+    it(`waits beside one that ${what}, and starts empty once its last backup is dismissed`, () => {
+      const given = [...ofLoneApp(files), ...laptop];
+      expect(new Rig(given).found(minute), "with an explicit restore").to.equal(false);
+      const rig = new Rig(given, { isRestoreImplied: true });
+      expect(rig.found(minute)).to.equal(false);
+      const last = ofLoneApp(files).at(-1);
+      expect(rig.lines.at(-1)).to.include(`dismiss ${last} --name app --backup-dir '/my backups' --alone`);
+      expect(rig.lines.at(-1)).to.match(/Stop that app first.*snapshot restore FILE --into URL.*preview.*its own name/);
+
+      const own = new Rig(given, { commandTarget: null });
+      own.found(5_000);
+      rig.files.add(/add the empty file (\S+)/.exec(own.lines.join())?.[1] ?? expect.fail("no file is named"));
+      expect([rig.found(5_000), parentOf(rig)]).to.eql([true, null]);
+    });
+
+  it("is not delayed by those of .balsa, or if it has backups of its own", () => {
+    const [first, later] = [new Rig(laptop), new Rig([...stopped, ...ofLoneApp([...ran(2, null), backup(2, 1)])])];
+    expect([first.found(5_000), parentOf(first)]).to.eql([true, null]);
+    expect([later.found(minute), parentOf(later)]).to.eql([true, clusterOf(1)]);
   });
 });
