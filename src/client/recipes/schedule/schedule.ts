@@ -24,7 +24,7 @@ import type { Failure, Task, TaskContext, Turn } from "../../tasks/task.ts";
 import type { TracedOperation } from "../../tasks/tracer.ts";
 import { heldCompare } from "../lock/held-key.ts";
 import { describeStoredTick, isTooFarAhead, readWithTime, type TimedRead, tooFarAhead } from "./cluster-time.ts";
-import { rejectMisleadingZone } from "./expression.ts";
+import { rejectMisleadingZone, rejectSplitStep } from "./expression.ts";
 import { isFailing } from "./failing.ts";
 import { parseScheduleOptions, type ScheduleOptions, type ScheduleSettings } from "./options.ts";
 import {
@@ -99,6 +99,7 @@ export function schedule(
   return runCallSync("schedule", name, () => {
     const prefix = recipePrefixOf("schedule", name);
     const settings = parseScheduleOptions(run, options);
+    rejectSplitStep(cron);
     const ticks = new Ticks(cron, settings.timezone, runtime.link.clock.now());
     rejectMisleadingZone(ticks.timezone);
     const runner = new Runner(runtime, { ...settings, name, prefix, ticks, run });

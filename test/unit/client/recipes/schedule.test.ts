@@ -54,6 +54,17 @@ describe("schedule", () => {
     return by.client.schedule("job", cron, run, { onError: (error) => errors.push(error), ...options });
   }
 
+  it("rejects a step that a space has split from its *, with the right spelling", async () => {
+    for (const [given, meant] of [
+      ["* /5 * * * *", "*/5 * * * *"],
+      ["0 *  /2 * * *", "0 */2 * * *"],
+      ["* /10 * /2 * * * *", "*/10 */2 * * * *"],
+      ["cron(* /5 * * * ? *)", "cron(*/5 * * * ? *)"],
+    ] as const)
+      expect(() => job(a, given)).to.throw(`has a space before a step; write "${meant}"`);
+    await job(a, "0 /5 * * * ?").stop();
+  });
+
   it("rejects an abbreviation of a time zone that differs from its common meaning", async () => {
     const start = (tz: string) => job(a, "0 6 * * *", { tz } as ScheduleOptions);
     expect(() => start("BST")).to.throw(/"BST" is an ambiguous abbreviation, .* for Asia\/Dhaka; .*"Europe\/London"/);

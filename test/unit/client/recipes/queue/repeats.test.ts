@@ -79,6 +79,17 @@ describe("a queue's repeats", () => {
       expect(runs).to.deep.equal(["1 02:30"]);
     });
 
+    it("reject a space before a step, but keep running with a stored one", async () => {
+      expect(String(await failureOf(queue().repeat("a", "* /5 * * * *", 1)))).to.include('write "*/5 * * * *"');
+      expect(await keys()).to.deep.equal([]);
+      await queue().repeat("a", "* */5 * * * *", 1);
+      const rule = new RepeatKeys(prefix).rules;
+      await stage.cluster.client.update<object>(`${rule}a`, (stored) => ({ ...stored, cron: "* /5 * * * *" }));
+      const runs = record();
+      await advance("3s");
+      expect(runs).to.have.length.above(1);
+    });
+
     it("only read if the call is the same", async () => {
       const call = () => queue().repeat("a", hourly, { n: 1 }, { attempts: 2, catchUp: "1h" });
       await call();
