@@ -17,11 +17,12 @@ x-node: &node
   restart: unless-stopped
   stop_grace_period: 35s
   healthcheck:
+    # With an agent of its own, the check ignores NODE_USE_ENV_PROXY.
     test:
       - CMD
       - node
       - -e
-      - "https.get('https://127.0.0.1:8091/readyz', { rejectUnauthorized: false }, (r) => process.exit(r.statusCode === 200 ? 0 : 1))"
+      - "https.get('https://127.0.0.1:8091/readyz', { agent: false, rejectUnauthorized: false }, (r) => process.exit(r.statusCode === 200 ? 0 : 1))"
     interval: 5s
     timeout: 3s
     # Tolerates 30 s: the largest deletion can stall all nodes at once for 10 s.

@@ -11,11 +11,12 @@ x-node: &node
   depends_on:
     certificates: { condition: service_completed_successfully }
   healthcheck:
+    # With an agent of its own, the check ignores NODE_USE_ENV_PROXY.
     test:
       - CMD
       - node
       - -e
-      - "fetch('https://localhost:8091/readyz').then((answer) => process.exit(answer.ok ? 0 : 1), () => process.exit(1))"
+      - "https.get('https://localhost:8091/readyz', { agent: false }, (r) => process.exit(r.statusCode === 200 ? 0 : 1))"
     interval: 10s
     timeout: 3s
     # Tolerates 30 s: the largest deletion can stall all nodes at once for 10 s.

@@ -6,6 +6,7 @@
 import { isMainThread, type MessagePort, type Worker, workerData } from "node:worker_threads";
 import type { ChangesRequest, ChangesResult } from "../../base/changes-request.ts";
 import { codeOf, isError } from "../../base/errors/caught.ts";
+import type { InheritedProxy } from "../../base/http/environment-proxy.ts";
 import { isObject } from "../../base/json/object.ts";
 import type { LogFields, LogLevel } from "../../base/logger.ts";
 import type { Credentials } from "../../base/tls/credentials.ts";
@@ -21,7 +22,7 @@ import type {
 } from "./context.ts";
 
 /** The thread's `workerData`. */
-export interface ThreadData {
+export interface ThreadData extends InheritedProxy {
   readonly name: ActorName;
   readonly config: unknown;
   readonly bufferGrowth: BufferGrowth | undefined;

@@ -16,6 +16,7 @@ import { TerminationLatch } from "../../base/async/termination-latch.ts";
 import { sleep } from "../../base/async/timer.ts";
 import type { ChangesRequest, ChangesResult } from "../../base/changes-request.ts";
 import { shareLookups } from "../../base/dns/lookup.ts";
+import { inheritedProxy } from "../../base/http/environment-proxy.ts";
 import type { LogFields, LogLevel } from "../../base/logger.ts";
 import type { Credentials } from "../../base/tls/credentials.ts";
 import type { TlsPortName } from "../../base/tls/mode.ts";
@@ -323,6 +324,7 @@ export class Threads {
       channels,
       control: control.port2,
       supervisor: supervisor.port2,
+      ...inheritedProxy(),
     };
     const inherited = threadOptions(options.preloads ?? true);
     const worker = new Worker(entry, {

@@ -10,6 +10,7 @@ import { onAbort } from "../../base/async/abort.ts";
 import { realClock } from "../../base/async/clock.ts";
 import { shareLookups } from "../../base/dns/lookup.ts";
 import { messageOf } from "../../base/errors/caught.ts";
+import { type InheritedProxy, inheritedProxy } from "../../base/http/environment-proxy.ts";
 import { type LogLine, loggerOf } from "../../base/logger.ts";
 import { readContainerBytes, resourceLimitsOf } from "../../cluster/host/container-memory.ts";
 import { threadEntry } from "../../cluster/package-files.ts";
@@ -25,7 +26,7 @@ export interface ThreadTask {
 }
 
 /** The thread's `workerData`. */
-export interface TaskData<Plan> {
+export interface TaskData<Plan> extends InheritedProxy {
   readonly plan: Plan;
   /** Threads do not inherit `dns.setServers`. */
   readonly dnsServers: readonly string[] | null;
@@ -110,7 +111,7 @@ function startThread({ thread, plan, transferList = [] }: ThreadTask): {
   shareLookups();
   const resourceLimits = resourceLimitsOf("task", readContainerBytes());
   const { port1, port2 } = new MessageChannel();
-  const workerData: TaskData<object> = { plan, dnsServers: programServers(), port: port2 };
+  const workerData: TaskData<object> = { plan, dnsServers: programServers(), port: port2, ...inheritedProxy() };
   const options = { name: `balsa-${thread}`, ...threadOptions(loadsPreloads), resourceLimits, workerData };
   return {
     worker: new Worker(threadEntry(thread), { ...options, transferList: [port2, ...transferList] }),

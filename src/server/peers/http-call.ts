@@ -10,6 +10,7 @@ import { TLSSocket } from "node:tls";
 import { Semaphore } from "../../base/async/semaphore.ts";
 import { CallError, type CallLimits, callBuffered, type HttpCallResponse } from "../../base/http/buffered-call.ts";
 import type { ProxyEnv } from "../../base/http/environment-proxy.ts";
+import { TunnelAgent } from "../../base/http/tunnel-agent.ts";
 
 export interface HttpCall extends CallLimits {
   readonly protocol: "http:" | "https:";
@@ -53,7 +54,7 @@ export class HttpCaller {
     this.proxyEnv = proxyEnv;
     const options = { ...keepAliveOptions(connectionsMax), proxyEnv };
     this.#http = new HttpAgent(options);
-    this.#https = new HttpsAgent(options);
+    this.#https = proxyEnv === undefined ? new HttpsAgent(options) : new TunnelAgent(options);
     this.#tunnels = proxyEnv === undefined ? undefined : new Semaphore(connectionsMax);
   }
 

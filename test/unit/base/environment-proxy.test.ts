@@ -66,6 +66,11 @@ describe("the proxy of the environment", () => {
     expect(target.requestedPaths).to.deep.equal([]);
   });
 
+  it("is found if only plain HTTP has one", async () => {
+    restore = setGlobalProxyFromEnv({ HTTP_PROXY: `http://${proxy.host}` });
+    expect(await listBucket()).to.deep.equal(["proxied"]);
+  });
+
   it("is skipped for a host in NO_PROXY", async () => {
     useProxy("127.0.0.1");
     expect(await listBucket()).to.deep.equal(["direct"]);

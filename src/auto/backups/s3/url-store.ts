@@ -7,6 +7,7 @@ import { untraced } from "../../../base/async/context.ts";
 import { sharedLookup } from "../../../base/dns/lookup.ts";
 import { StartError } from "../../../base/errors/balsa-error.ts";
 import { environmentProxy, proxyNoteOf } from "../../../base/http/environment-proxy.ts";
+import { TunnelAgent } from "../../../base/http/tunnel-agent.ts";
 import type { Variables } from "../../../cluster/options/variables.ts";
 import { packageRequire } from "../../../cluster/package-files.ts";
 import type { BackupStore } from "../options.ts";
@@ -16,8 +17,6 @@ import type { S3 } from "./request.ts";
 import { bucketStore } from "./store.ts";
 
 const sdkName = "@aws-sdk/client-s3";
-/** An abort does not end the wait for a proxy's tunnel, which would then keep the process alive. */
-const tunnelMsMax = 30_000;
 
 /** The store holds no connection between its requests, so it needs no closing. */
 export function urlStore(url: string): BackupStore {
@@ -70,8 +69,8 @@ function connect(): S3 {
   const sdk = loadSdk();
   const proxyEnv = environmentProxy();
   // Requests are seconds apart, and an idle connection would outlast the instance.
-  const agent = { keepAlive: false, lookup: sharedLookup(), ...(proxyEnv && { proxyEnv, timeout: tunnelMsMax }) };
-  const requestHandler = { httpAgent: agent, httpsAgent: agent };
+  const agent = { keepAlive: false, lookup: sharedLookup(), ...(proxyEnv && { proxyEnv }) };
+  const requestHandler = { httpAgent: agent, httpsAgent: proxyEnv === undefined ? agent : new TunnelAgent(agent) };
   // For a request with `Expect: 100-continue`, the SDK would use an agent without this `lookup`.
   const client = new sdk.S3Client({ requestHandler, expectContinueHeader: false });
   // Only the SDK knows the endpoint, which may come from a variable or from its config file.
