@@ -6,6 +6,8 @@
 import { type Address, formatAddress } from "../../base/address/address.ts";
 import { StartError } from "../../base/errors/balsa-error.ts";
 import { messageOf } from "../../base/errors/caught.ts";
+import { shellWord } from "../../base/errors/shell-word.ts";
+import { binaryPath } from "../package-files.ts";
 import type { LauncherLog } from "./launcher-log.ts";
 import { describeExit, NodeProcess } from "./node-process.ts";
 import { withProgress } from "./progress.ts";
@@ -30,6 +32,7 @@ export const stopMsMax = 10_000;
 export class Fleet {
   /** Added to the environment of the nodes that start from now on. */
   env: Readonly<Record<string, string>> = {};
+  hasPlayground = false;
   /** The latest process of each node. */
   readonly #nodes = new Map<string, NodeProcess>();
   readonly #commonArgs: readonly string[];
@@ -87,15 +90,15 @@ export class Fleet {
 
   /** Starts a process for a node that has none running. */
   spawn(node: NodePlan, startArgs: readonly string[]): NodeProcess {
+    const args = [
+      ...["--id", node.id, "--data", node.directory],
+      ...["--http", `127.0.0.1:${node.httpPort}`, "--raft", `127.0.0.1:${node.raftPort}`],
+      ...(node.etcd === undefined ? [] : ["--etcd", formatAddress(node.etcd)]),
+      ...this.#commonArgs,
+    ];
     const child = new NodeProcess({
       id: node.id,
-      args: [
-        ...["--id", node.id, "--data", node.directory],
-        ...["--http", `127.0.0.1:${node.httpPort}`, "--raft", `127.0.0.1:${node.raftPort}`],
-        ...(node.etcd === undefined ? [] : ["--etcd", formatAddress(node.etcd)]),
-        ...this.#commonArgs,
-        ...startArgs,
-      ],
+      args: [...args, ...startArgs],
       env: this.env,
       onLog: (line) => this.#log.forward(node.id, line),
     });
@@ -104,11 +107,18 @@ export class Fleet {
     void child.ended.then((end) => {
       if (child.isEndRequested) return;
       const how = child.isReady ? "ended unexpectedly" : "not started";
-      const others = child.isReady ? "; the others keep running" : "";
+      const others = child.isReady ? `; the others keep running. ${this.#restartAdvice(args)}` : "";
       this.#log.write("error", `${how}: it ${describeExit(end)}${others}`, node.id);
     });
     this.#nodes.set(node.id, child);
     return child;
+  }
+
+  /** A node that has been ready is a member, and needs neither `--bootstrap` nor `--join`. */
+  #restartAdvice(args: readonly string[]): string {
+    if (this.hasPlayground) return "To start it again, press Restart in the playground";
+    const command = ["node", binaryPath(), "serve", ...args].map(shellWord).join(" ");
+    return `To start it again, restart this command, or run in another terminal in this directory: ${command}`;
   }
 }
 

@@ -56,6 +56,7 @@ export async function launch(options: LaunchOptions): Promise<number> {
   await requireFreePorts(plans);
   const fleet = new Fleet(commonArgs(options), options.log);
   fleet.env = { BALSA_PARENT_NODES: String(plans.length) };
+  fleet.hasPlayground = options.playground;
   const signalled = onSignal(fleet, options.log);
   warnIfEven(plans.length, options.log);
   const playground = options.playground ? new PlaygroundServer(new Faults(plans, fleet, options.log)) : undefined;

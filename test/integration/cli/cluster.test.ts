@@ -7,11 +7,13 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
+import { Child } from "../../../scripts/stage/child.ts";
 import { freePortRange } from "../../../scripts/stage/ports.ts";
 import { makeCa, makeNodeCertificate } from "../../support/certificates.ts";
 import { runCli } from "../../support/cluster/run-cli.ts";
 import { processExists, RunningCluster, untilGone } from "../../support/cluster/running-cluster.ts";
 import { temporaryDirectory } from "../../support/host/temporary.ts";
+import { until } from "../../support/until.ts";
 
 describe("balsa cluster", function () {
   this.timeout(60_000);
@@ -63,6 +65,22 @@ describe("balsa cluster", function () {
     expect(() => process.kill(pid, 0)).to.throw("ESRCH");
     for (const line of cluster.stderr.split("\n").filter((text) => text.includes('{"time"'))) {
       expect(line).to.match(/^n1 \| \{"time":.*"node":"n1",.*\}$/);
+    }
+  });
+
+  it("prints the command that starts a node again after it has died", async () => {
+    const cluster = await start(3);
+    await fetch(`http://127.0.0.1:${httpPort}/key/a`, { method: "PUT", body: "kept" });
+    process.kill(cluster.pids[0] ?? expect.fail(), "SIGKILL");
+    const advice = /^n1 \| .*ended unexpectedly.* To start it again, .*: (node .*)\n/m;
+    await cluster.until(() => advice.test(cluster.stderr));
+    const again = new Child("sh", ["-c", `exec ${advice.exec(cluster.stderr)?.[1]}`]);
+    try {
+      const read = () => fetch(`http://127.0.0.1:${httpPort}/key/a`).then((response) => response.text(), String);
+      await until("n1 serves its key", async () => (await read()) === "kept" || undefined);
+    } finally {
+      again.process.kill("SIGKILL");
+      await again.exited;
     }
   });
 
