@@ -39,7 +39,7 @@ describe("what a thread starts from", () => {
 
   it("is missing from a bundle, and the error says to keep the package external", async () => {
     expect(String(await failureOf(entryWith()))).to.match(
-      /was bundled .* Keep balsa external.* serverExternalPackages/,
+      /was bundled .* Keep balsa external.* serverExternalPackages.* Nitro 3: traceDeps: \["balsa"\]/,
     );
   });
 
