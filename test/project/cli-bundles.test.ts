@@ -76,8 +76,9 @@ describe("the bundles of the command line", () => {
     const errors: string[] = [];
     const stderr = { write: (text: string) => errors.push(text) };
     expect(bundlesFor(["get"], { versions: { node: "24.16.0" }, stderr })).to.deep.equal([]);
-    expect(errors.join()).to.include("Node.js 24.16.0, and Balsa needs version 26 or later");
+    expect(errors.join()).to.include("Node.js 24.16.0, and Balsa needs version 26.10 or later");
     expect(bundlesFor(["get"], { versions: { node: "24.3.0", bun: "1.5.0" } })).to.deep.equal([basicBundle]);
+    expect(bundlesFor(["get"], { versions: { node: "26.2.0" } })).to.deep.equal([basicBundle]);
   });
 
   it("run a command from the full bundle exactly if the small one lacks its code", () => {

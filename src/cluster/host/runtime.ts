@@ -1,6 +1,6 @@
 /**
  * @module
- * What a node cannot do under Bun and the permission model of Node.js. Only what is known to fail is rejected
+ * What a node cannot do under an early Node.js, its permission model, and Bun. Only what is known to fail is rejected
  * (docs/learn/installation.md).
  */
 
@@ -13,14 +13,22 @@ import type { StartOptions } from "../options/options.ts";
 
 type RuntimeOptions = Pick<StartOptions, "secret" | "tls" | "etcd">;
 
+/**
+ * As in `engines`. Before it, `node:ffi` needs a flag, so child processes inherit LevelDB's descriptors. Before 26.5, a
+ * cache key can also name another host to a proxy.
+ */
+const nodeVersionMin = "26.10";
 /** A release of Node.js that allows the sync fails with EBADF. */
 const unusedDescriptor = 2 ** 31 - 1;
 
 /** Throws a StartError if this runtime cannot run a node with these options. Call it before the database is loaded. */
 export function requireSupportedByRuntime(
   options: RuntimeOptions,
-  { bun }: Readonly<Record<string, string | undefined>> = process.versions,
+  { node = "", bun, deno }: Readonly<Record<string, string | undefined>> = process.versions,
 ): void {
+  // Bun and Deno report a version of Node.js that they imitate.
+  if (bun === undefined && deno === undefined && node.localeCompare(nodeVersionMin, "en", { numeric: true }) < 0)
+    throw new StartError(`this is Node.js ${node}, and a node needs version ${nodeVersionMin} or later`);
   const fault = bun?.startsWith("1.5.") === true ? faultUnderBun(options) : undefined;
   if (fault === undefined) return;
   throw new StartError(`under Bun ${bun}, ${fault}. Start the node with Node.js (npx balsa serve), or omit the option`);
