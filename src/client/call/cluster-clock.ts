@@ -4,18 +4,28 @@
  * compare due times with theirs, so all have to add durations to the same time.
  */
 
-import { type Clock, clockToleranceMs, importedNow } from "../../base/async/clock.ts";
+import { type Clock, clockToleranceMs, importedNow, realClock } from "../../base/async/clock.ts";
 import { warnOnce } from "../../base/warn.ts";
 
 export class ClusterClock implements Clock {
-  /** The cluster's time minus the process's. It stays 0 for a clock that is right within a second. */
-  offsetMs = 0;
   /** Whether a response has had the cluster's time. */
   isChecked = false;
   readonly #own: Clock;
+  #offsetMs = 0;
+  /** The `wallEpochMs` of the last correction. */
+  #epochMs = 0;
 
   constructor(own: Clock) {
     this.#own = own;
+  }
+
+  /** The cluster's time minus the process's. It is 0 for a clock that is right within a second. */
+  get offsetMs(): number {
+    if (this.#offsetMs === 0) return 0;
+    // If the clock has been set right, an idle client's next call must not be off by the old offset.
+    const remainingMs = this.#offsetMs - (wallEpochMs() - this.#epochMs);
+    if (Math.abs(remainingMs) < Math.min(clockToleranceMs, Math.abs(this.#offsetMs) / 2)) this.#offsetMs = 0;
+    return this.#offsetMs;
   }
 
   get isManual(): boolean {
@@ -58,9 +68,15 @@ export class ClusterClock implements Clock {
       offsetMs >= leastMs - clockToleranceMs && offsetMs <= mostMs + clockToleranceMs;
     if (fits(this.offsetMs)) return;
     // The nearest bound never overshoots, however slow the request was.
-    this.offsetMs = fits(0) ? 0 : Math.min(Math.max(this.offsetMs, leastMs), mostMs);
-    if (this.offsetMs === 0) return;
-    const direction = this.offsetMs > 0 ? "behind" : "ahead of";
+    this.#offsetMs = fits(0) ? 0 : Math.min(Math.max(this.#offsetMs, leastMs), mostMs);
+    this.#epochMs = wallEpochMs();
+    if (this.#offsetMs === 0) return;
+    const direction = this.#offsetMs > 0 ? "behind" : "ahead of";
     warnOnce(`this process's clock is ${direction} the cluster's, so durations count by the cluster's clock`);
   }
+}
+
+/** Changes only when the wall clock is set, or the machine is suspended. */
+function wallEpochMs(): number {
+  return importedNow() - realClock.monotonic();
 }

@@ -75,6 +75,23 @@ describe("a process with a wrong clock", () => {
       expect(log.match(/this process's clock is \w+/g)).to.deep.equal([`this process's clock is ${name}`]);
     });
 
+    it(`that was ${name} keeps the duration of its first call after the clock is set right`, async () => {
+      const startMs = Date.now();
+      await runOffBy(
+        0,
+        programOf(`const { now } = Date;
+        let offMs = ${offMs};
+        Date.now = () => now() + offMs;
+        const { BalsaClient } = await import(balsa);
+        const client = new BalsaClient({ endpoints: ["${url}"] });
+        await client.get("first");
+        offMs = 0;
+        await client.put("${name}-set", "", { expires: "10m" });
+        client.close();`),
+      );
+      expectLife(startMs, await expiryOf(`${name}-set`));
+    });
+
     it(`that is ${name} keeps the durations of a command`, async () => {
       const startMs = Date.now();
       const id = `${name}-command`;
