@@ -40,7 +40,7 @@ export interface QueueSummary
   extends Named,
     Record<keyof QueueCounts | "done" | "workers" | "repeats" | "batches", BoundedCount> {
   readonly isPaused: boolean;
-  /** How long the item that has been due longest has waited, by the reader's clock; 0 if none is due. */
+  /** How long the item that has been due longest has waited, by the cluster's clock; 0 if none is due. */
   readonly oldestWaitMs: number;
   /** The items whose worker is alive. */
   readonly held: readonly RunningRow[];
