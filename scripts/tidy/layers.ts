@@ -65,6 +65,7 @@ const layers: Readonly<Record<string, Layer>> = {
   // The entry points.
   cli: { code: ["base", "client", "storage", "cluster", "auto"], types: [] },
   nestjs: { code: ["base", "client", "auto", "adapters"], types: [] },
+  workflow: { code: ["base", "client", "cli"], types: [] },
   "index.ts": { code: ["base", "client", "cluster", "auto"], types: ["actors/runtime"] },
   workers: { code: ["storage", "actors", "server", "etcd", "auto"], types: [] },
   scripts: {

@@ -12,6 +12,7 @@ import type { ActorName, InstanceReport, LinkCuts, ListenerName } from "../actor
 import { watchEventLoop } from "../actors/runtime/loop-delay.ts";
 import { SharedCounters } from "../actors/runtime/shared-counters.ts";
 import { ActorEndedError, Threads } from "../actors/runtime/threads.ts";
+import { ownPorts } from "../base/address/own-ports.ts";
 import { onAbort } from "../base/async/abort.ts";
 import { realClock } from "../base/async/clock.ts";
 import { sleep } from "../base/async/timer.ts";
@@ -129,7 +130,7 @@ export class RunningNode implements BalsaNode {
       handlers: {
         keep: (realPath) => this.#levelHandles.acquire(realPath),
         release: (realPath) => this.#levelHandles.release(realPath),
-        listening: (listener, port) => void this.#ports.set(listener, port),
+        listening: (listener, port) => this.#onListening(listener, port),
         recover: (order) => config.managed?.onRecoveryRequest?.(order),
         wake: () => config.managed?.onWake?.(),
         log: (level, actor, message, fields) => options.log({ level, actor, message, fields }),
@@ -355,6 +356,13 @@ export class RunningNode implements BalsaNode {
     } catch (cause) {
       this.#closed.reject(cause);
     }
+  }
+
+  #onListening(listener: ListenerName, port: number): void {
+    this.#ports.set(listener, port);
+    ownPorts.add(port);
+    const forget = (): void => void ownPorts.delete(port);
+    this.closed.then(forget, forget);
   }
 
   /** Does nothing if the node is already stopping. */

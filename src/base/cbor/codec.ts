@@ -20,12 +20,20 @@ const cborOptions = { useRecords: false, variableMapSize: true, tagUint8Array: f
  * allocated every few frames. (This is cbor-x's `RESET_BUFFER_MODE`, which its types omit.)
  */
 const resetBufferMode = 1024;
-const encoder = new Encoder(cborOptions) as unknown as { encode(value: unknown, mode: number): Buffer };
+const encoder = new Encoder(cborOptions) as unknown as {
+  encode(value: unknown, mode: number): Buffer;
+  useBuffer(buffer: Buffer): void;
+};
 const decoder = new Decoder(cborOptions);
 
 /** Encodes plain data into its own exact-size buffer, which may be transferred to another thread. */
 export function encode(value: unknown): Uint8Array<ArrayBuffer> {
   return new Uint8Array(encoder.encode(value, resetBufferMode));
+}
+
+/** The shared buffer grows with the largest value. Call this after one that is rare, or the process keeps that memory. */
+export function shrinkEncodeBuffer(): void {
+  encoder.useBuffer(Buffer.allocUnsafeSlow(8192));
 }
 
 /**

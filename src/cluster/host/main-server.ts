@@ -8,6 +8,7 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import type { Socket } from "node:net";
 import type { TlsOptions } from "node:tls";
 import type { Address } from "../../base/address/address.ts";
+import { ownPorts } from "../../base/address/own-ports.ts";
 import { ByteBudget } from "../../base/async/byte-budget.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { type ErrorCode, errorKinds } from "../../base/errors/codes.ts";
@@ -71,6 +72,7 @@ export class MainServer {
   listen({ host, port }: Address): Promise<void> {
     return new Promise((resolve, reject) => {
       this.#server.on("error", reject);
+      this.#server.once("listening", () => ownPorts.add(port)).once("close", () => ownPorts.delete(port));
       // Without `exclusive`, the primary process of node:cluster would hold the port.
       this.#server.listen({ host, port, exclusive: true }, resolve);
     });

@@ -62,16 +62,22 @@ export interface ForeignCommit {
   send(this: void, held: Compare, ending: AttemptEnding): Promise<boolean>;
 }
 
-/** What `tx.done` needs of an attempt. */
+/** What the code that is built on a queue, such as `tx.done`, needs of an attempt. */
 export interface OpenAttempt {
   /** The key of the item's value. */
   readonly itemKey: string;
   /** Checks the result, and returns a function that commits the acknowledgement, and resolves as `send` does. */
   prepareDone(result: unknown): (commit: ForeignCommit) => Promise<boolean>;
+  pauseWorker(until: Promise<unknown>): void;
 }
 
 /** By the job's `held`, which a copy of the job has too. */
 export const attemptOfHeld: WeakMap<object, OpenAttempt> = new WeakMap();
+
+/** Keeps the job's worker from taking items until `until` resolves. Unlike `stop()`, it lets running items go on. */
+export function pauseWorkerOf(job: Job, until: Promise<unknown>): void {
+  attemptOfHeld.get(job.held)?.pauseWorker(until);
+}
 
 export function notHeld(): BalsaError {
   return new BalsaError(

@@ -39,12 +39,13 @@ export class Session {
   readonly lease: LeaseShare;
   /** Fires when the running items are to stop: after `stop()` and the time that `drain` allows. */
   readonly interrupt: AbortSignal;
-  readonly id: string = randomName();
+  readonly id: string;
   readonly #lost = new AbortController();
   readonly #detach: () => void;
   #registration: "none" | "in-doubt" | "made" = "none";
 
-  constructor(context: FullQueueContext, task: TaskContext, lease: LeaseShare, interrupt: AbortSignal) {
+  constructor(context: FullQueueContext, task: TaskContext, lease: LeaseShare, interrupt: AbortSignal, idSuffix = "") {
+    this.id = randomName() + idSuffix;
     this.interrupt = interrupt;
     this.context = context;
     this.task = task;

@@ -12,7 +12,7 @@ import { expireDead } from "./dead-items.ts";
 import { ItemDispatcher } from "./dispatcher.ts";
 import { WorkerSpaceWatch } from "./monitors/space-watch.ts";
 import type { WorkSettings } from "./options.ts";
-import type { FullQueueContext } from "./orphans.ts";
+import { countingSuffix, type FullQueueContext } from "./orphans.ts";
 import { Ticker } from "./repeats/ticker.ts";
 import { Session } from "./session.ts";
 
@@ -67,7 +67,8 @@ export class Worker<T> {
 
   async #serve(task: TaskContext, space: WorkerSpaceWatch, ticker: Ticker, interrupt: AbortSignal): Promise<void> {
     const lease = await this.#context.runtime.lease(this.#settings.ttlMs, task.signal);
-    const session = new Session(this.#context, task, lease, interrupt);
+    const idSuffix = this.#settings.countsInterruptions ? countingSuffix : "";
+    const session = new Session(this.#context, task, lease, interrupt, idSuffix);
     try {
       await session.register(this.#settings.rate);
       await new ItemDispatcher(session, this.#settings, space, ticker, (taken, slots) => {

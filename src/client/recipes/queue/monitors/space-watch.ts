@@ -35,9 +35,13 @@ export class WorkerSpaceWatch {
   }
 
   /** Pauses the worker until there is space, for at most a minute. */
-  async pause(): Promise<void> {
+  pause(): Promise<void> {
+    return this.pauseUntil(this.wait(pauseMsMax, this.#task.signal));
+  }
+
+  async pauseUntil(end: Promise<unknown>): Promise<void> {
     this.#pauses += 1;
-    await this.wait(pauseMsMax, this.#task.signal);
+    await end;
     this.#pauses -= 1;
     this.onResume?.();
   }
