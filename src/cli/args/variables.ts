@@ -15,6 +15,7 @@ export const secretVariable = "BALSA_SECRET";
 export const knownVariables: readonly string[] = [
   "BALSA_CONFIG",
   "BALSA_PRELOADS",
+  "BALSA_WORKFLOW_NAME",
   tokenVariable,
   secretVariable,
   ...everySetting.map(variableOf),

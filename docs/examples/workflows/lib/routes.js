@@ -1,0 +1,60 @@
+// The app's routes, for both frameworks. They have no login: a real app checks that a run belongs to its caller.
+
+import { getRun, resumeHook, start } from "workflow/api";
+import { HookNotFoundError } from "workflow/errors";
+import { report } from "../workflows/report.js";
+import { page } from "./page.js";
+
+export async function respond(request) {
+  const { pathname, searchParams } = new URL(request.url);
+  const { client } = await globalThis.balsa;
+  const tenant = "acme";
+  const id = searchParams.get("run");
+  if (id !== null && !(await getRun(id).exists)) return new Response("no such run", { status: 404 });
+  switch (`${request.method} ${pathname}${id === null ? "" : "?run"}`) {
+    case "GET /":
+    case "GET /?run":
+      return new Response(page, { headers: { "content-type": "text/html; charset=utf-8" } });
+    case "POST /start":
+      return new Response((await start(report, [tenant, await request.text()])).runId);
+    case "GET /tokens?run":
+      return tokensOf(id, Number(request.headers.get("last-event-id")) || 0);
+    case "POST /approve?run":
+      return await approve(id);
+    case "POST /cancel?run":
+      await getRun(id).cancel();
+      return new Response("cancelled");
+    case "GET /status?run":
+      return Response.json({
+        status: await getRun(id).status,
+        published: await client.getText(`reports/${id}`),
+        bill: await client.getJson(`bills/${tenant}`),
+      });
+    default:
+      return new Response("not found", { status: 404 });
+  }
+}
+
+async function approve(id) {
+  try {
+    await resumeHook(`approval:${id}`, true);
+    return new Response("approved");
+  } catch (error) {
+    if (!HookNotFoundError.is(error)) throw error;
+    return new Response("this run awaits no approval", { status: 409 });
+  }
+}
+
+/** An event's id counts the chunks up to it. `EventSource` sends the last id when it reconnects, to any instance. */
+function tokensOf(id, startIndex) {
+  let count = startIndex;
+  const events = new TransformStream({
+    transform: ({ event, data }, out) =>
+      out.enqueue(`id: ${++count}\nevent: ${event}\ndata: ${JSON.stringify(data)}\n\n`),
+    flush: (out) => out.enqueue("event: end\ndata:\n\n"),
+  });
+  const body = getRun(id).getReadable({ startIndex }).pipeThrough(events).pipeThrough(new TextEncoderStream());
+  return new Response(body, { headers: { "content-type": "text/event-stream", "cache-control": "no-transform" } });
+}
+
+export default { fetch: respond };
