@@ -16,7 +16,7 @@ export const page = `<!doctype html>
     tokens.addEventListener("token", ({ data }) => $("text").append(JSON.parse(data)));
     tokens.addEventListener("end", () => tokens.close());
     $("approve").onclick = () => post("/approve" + run);
-    $("cancel").onclick = () => post("/cancel" + run).then(() => tokens.close());
+    $("cancel").onclick = () => post("/cancel" + run);
     setInterval(async () => ($("state").textContent = await (await fetch("/status" + run)).text()), 1000);
   }
 </script>`;

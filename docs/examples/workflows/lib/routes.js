@@ -3,6 +3,7 @@
 import { getRun, resumeHook, start } from "workflow/api";
 import { HookNotFoundError } from "workflow/errors";
 import { report } from "../workflows/report.js";
+import "../workflows/steps.js"; // Without this, `nitro dev` misses its edits.
 import { page } from "./page.js";
 
 export async function respond(request) {
@@ -45,16 +46,28 @@ async function approve(id) {
   }
 }
 
-/** An event's id counts the chunks up to it. `EventSource` sends the last id when it reconnects, to any instance. */
 function tokensOf(id, startIndex) {
-  let count = startIndex;
-  const events = new TransformStream({
-    transform: ({ event, data }, out) =>
-      out.enqueue(`id: ${++count}\nevent: ${event}\ndata: ${JSON.stringify(data)}\n\n`),
-    flush: (out) => out.enqueue("event: end\ndata:\n\n"),
-  });
-  const body = getRun(id).getReadable({ startIndex }).pipeThrough(events).pipeThrough(new TextEncoderStream());
+  const body = ReadableStream.from(eventsOf(getRun(id), startIndex)).pipeThrough(new TextEncoderStream());
   return new Response(body, { headers: { "content-type": "text/event-stream", "cache-control": "no-transform" } });
+}
+
+/** An event's id counts the chunks up to it. `EventSource` sends the last id when it reconnects, to any instance. */
+async function* eventsOf(run, startIndex) {
+  const reader = run.getReadable({ startIndex }).getReader();
+  // A cancelled run never closes its stream.
+  const endIfCancelled = async () => (await run.status) === "cancelled" && (await reader.cancel());
+  const timer = setInterval(() => void endIfCancelled().catch(console.error), 1000);
+  try {
+    for (let id = startIndex + 1; ; id++) {
+      const { done, value } = await reader.read();
+      if (done) break;
+      yield `id: ${id}\nevent: ${value.event}\ndata: ${JSON.stringify(value.data)}\n\n`;
+    }
+    yield "event: end\ndata:\n\n";
+  } finally {
+    clearInterval(timer);
+    await reader.cancel();
+  }
 }
 
 export default { fetch: respond };
