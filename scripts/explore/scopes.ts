@@ -49,6 +49,7 @@ export const scopes: readonly Scope[] = [
   scope("kills", 550, "src/auto/backups"),
   scope("lines", 120, "src/client/recipes/queue", "src/kv/queue"),
   scope("groups", 260, "src/client/recipes/queue", "src/kv/queue"),
+  scope("workflows", 150, "src/workflow", "src/client/recipes/queue"),
   scope("large-backups", 700, "src/auto/backups", "src/storage/backup"),
   scope("apps", 330, "src/client", "src/kv/queue", "src/server/recipes"),
   scope("limits", 240, "src/client/recipes", "src/adapters", "src/storage/disk"),

@@ -16,7 +16,7 @@ export interface Check {
 
 /** Command-line options. An experiment ignores those that it does not use. */
 export interface RunOptions {
-  /** How long faults are injected, or memory is observed. */
+  /** How long faults are injected, memory is observed, or a long step takes. */
   readonly seconds?: number;
   /** How many keys there are. */
   readonly keys?: number;

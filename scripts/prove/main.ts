@@ -44,6 +44,7 @@ import { small } from "./small/small.ts";
 import { soak } from "./soak/soak.ts";
 import { upgrade } from "./upgrade/upgrade.ts";
 import { windows } from "./windows/windows.ts";
+import { workflows } from "./workflows/workflows.ts";
 
 export const experiments: readonly Experiment[] = [
   quickstart,
@@ -76,6 +77,7 @@ export const experiments: readonly Experiment[] = [
   apps,
   lines,
   groups,
+  workflows,
   limits,
   small,
   soak,
