@@ -31,6 +31,7 @@ export const parts = [
   "continuous",
   "history",
   "features",
+  "workflows",
 ] as const;
 export type Part = (typeof parts)[number];
 
@@ -43,7 +44,8 @@ export const usage: string = `npm run bench                        Balsa beside 
     --workloads A,B          ${workloadNames.join(", ")} (default all)
                              of the part redis: ${appWorkloadNames.join(", ")}
     --rounds N               slices of each store, for each workload (default 3); imports, lines, groups, rates and
-                             transact have 8 pairs in each, and tenants, http-items, continuous and history 4
+                             transact have 8 pairs in each, tenants, http-items, continuous and history 4,
+                             and workflows 2
     --seconds X              length of such a slice (default 1)
     --keys N                 keys of the longest listing, scans and heavy (default 100000); aged deletes a fifth
                              lines: items of the blocked line, beside a hundredth as many lines of 3 items
@@ -65,9 +67,9 @@ npm run bench -- --against REV|DIR   this build beside that of a revision, or th
     --at-least X             exit 1 when the median of a ratio of rates is below X
 
 It prints Markdown tables. It needs etcd on the PATH, or it measures Balsa alone, and redis-server, or it skips those
-parts. The part features needs both, and etcdctl. CPU time, bytes written and memory need Linux. It exits 1 if an
-operation fails, a leader changes, a node takes no snapshot in the sustained part, a call of aged exceeds its limit, or
-tenants leave a key.
+parts. The part features needs both, and etcdctl. The part workflows needs the registry, and PostgreSQL with pg_config
+on the PATH. CPU time, bytes written and memory need Linux. It exits 1 if an operation fails, a leader changes, a node
+takes no snapshot in the sustained part, a call of aged exceeds its limit, or tenants leave a key.
 `;
 
 const countMax = 1_000;

@@ -30,6 +30,7 @@ import { benchImports, benchQueues, benchRedis, benchSocketIo } from "./redis/pa
 import { type Measured, renderListings, renderSustained, renderWorkloads } from "./report.ts";
 import type { Store } from "./store.ts";
 import { measureSteady, measureSustained, sustainedSliceSeconds } from "./sustained.ts";
+import { benchWorkflows } from "./workflows/part.ts";
 import { largeBytes, lonePuts, mixed, smallPuts } from "./workloads.ts";
 
 /**
@@ -67,6 +68,7 @@ const titles: Readonly<Record<Part, string>> = {
   continuous: "Puts of 256 bytes with and without continuous backups to a directory, without TLS",
   history: "A key's history and a search, on one node with values of 100 bytes, without TLS",
   features: "Features beside their peers, with values of about 200 bytes, without TLS",
+  workflows: "An app of the Workflow SDK as three instances, on `auto` with a secret and on PostgreSQL",
 };
 /** The parts that start their own stores. One that returns only its text always holds. */
 const standalone: Partial<Record<Part, (stage: Stage, options: StoresOptions) => Promise<Comparison | string>>> = {
@@ -85,6 +87,7 @@ const standalone: Partial<Record<Part, (stage: Stage, options: StoresOptions) =>
   continuous: benchContinuous,
   history: benchHistory,
   features: benchFeatures,
+  workflows: benchWorkflows,
 };
 
 /** Writes each part as soon as it is measured. Returns false if a leader changed, or a part does not hold. */

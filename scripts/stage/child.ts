@@ -12,6 +12,8 @@ export interface ChildOptions {
   readonly cwd?: string;
   readonly env?: NodeJS.ProcessEnv;
   readonly shell?: boolean;
+  readonly uid?: number;
+  readonly gid?: number;
   /** The program is killed after this time. */
   readonly timeoutMs?: number;
   /** Gives it a process group, which is killed if this process exits first. Only Ctrl-C would reach it otherwise. */

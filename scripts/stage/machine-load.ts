@@ -75,6 +75,18 @@ export function childrenProcessorMs(): number {
   return statMs("self", 2, 4);
 }
 
+/** CPU time of a process and of its running and exited descendants, in ms. NaN without /proc, or if it has exited. */
+export function treeProcessorMs(pid: number): number {
+  let children: string[];
+  try {
+    children = readFileSync(`/proc/${pid}/task/${pid}/children`, "utf8").match(/\d+/g) ?? [];
+  } catch {
+    return Number.NaN;
+  }
+  // The time of a child that exits meanwhile goes to its parent, which is therefore read last.
+  return children.reduce((sum, child) => sum + (treeProcessorMs(Number(child)) || 0), 0) + statMs(pid, 0, 4);
+}
+
 export function totalProcessorMs(nodes: readonly StagedNode[]): number {
   return nodes.reduce((sum, node) => sum + processorMs(node.process.pid), 0);
 }
