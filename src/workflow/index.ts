@@ -11,8 +11,9 @@ import { isObject } from "../base/json/object.ts";
 import type { BalsaClient } from "../client/balsa-client.ts";
 import { checkOwnClient } from "../client/internals.ts";
 import { badRequest } from "../client/support/call-error.ts";
+import type { BalsaWorld } from "./balsa-world.ts";
 import { parseWorldOptions, type WorldOptions } from "./options.ts";
-import { assembleWorld, type BalsaWorld, type OwnWorld, routeKey } from "./world.ts";
+import { assembleWorld, type OwnWorld, routeKey } from "./world.ts";
 
 export type { BalsaWorld, WorldOptions };
 

@@ -38,9 +38,13 @@ export async function pack(
 /** Throws RunExpiredError if parts have been deleted. */
 export async function unpack(store: Store, runId: string, packed: Packed): Promise<unknown> {
   if (!("parts" in packed)) return decode(packed);
-  const parts = await store.list({ prefix: packed.parts });
-  const bytes = Buffer.concat(parts.map(({ value }) => value));
-  if (bytes.length !== packed.bytes) throw goneError(runId);
+  const bytes = new Uint8Array(packed.bytes);
+  // Not a listing: a page of events may have 200 large payloads, and a node serves only a few listings at a time.
+  for (let at = 0; at < bytes.length; at += partBytes) {
+    const part = await store.get(packed.parts + padded(at));
+    if (part === undefined) throw goneError(runId);
+    bytes.set(part.value, at);
+  }
   return decode(bytes);
 }
 

@@ -5,17 +5,15 @@
  */
 
 import { encode } from "../base/cbor/codec.ts";
-import { isError } from "../base/errors/caught.ts";
 import type { Item } from "../client/api/item.ts";
 import type { Operation } from "../client/api/transaction.ts";
 import type { KeyRange } from "../client/call/range.ts";
 import { clockOf } from "../client/internals.ts";
-import { hasCode } from "../client/support/thrown.ts";
 import type { TaskContext } from "../client/tasks/task.ts";
 import { endOf } from "./keys.ts";
 import { hookIn, type RunRecord, rowIn, runIn } from "./log/records.ts";
 import { keysOf } from "./log/rules.ts";
-import { itemsIn, nameOf, type Store } from "./store.ts";
+import { isCallFailure, itemsIn, nameOf, type Store } from "./store.ts";
 
 const sweepPeriodMsMax = 60_000;
 /** How many runs a sweep deletes side by side. */
@@ -33,7 +31,7 @@ export async function sweep(store: Store, keepMs: number | undefined, task: Task
     for await (const items of pagesOf(store, range, runsAtOnce)) {
       if (task.signal.aborted) return;
       for (const outcome of await Promise.allSettled(items.map(job)))
-        if (outcome.status === "rejected") task.report(outcome.reason);
+        if (outcome.status === "rejected" && !task.signal.aborted) task.report(outcome.reason);
     }
   };
   while (!task.signal.aborted) {
@@ -70,7 +68,7 @@ async function deleteRun(store: Store, ended: Item): Promise<void> {
     () => true,
     async (error: unknown) => {
       // A full disk takes no marker, but needs the deletion most. Meanwhile, the first event keeps the run from reviving.
-      if (!isError(error) || !hasCode(error.cause, "STORAGE_FULL")) throw error;
+      if (!isCallFailure(error) || error.cause.code !== "STORAGE_FULL") throw error;
       await store.txn({ then: deletions });
       return false;
     },
@@ -100,10 +98,10 @@ async function deleteHooks(store: Store, runId: string): Promise<void> {
 }
 
 async function deleteStreams(store: Store, runId: string): Promise<void> {
-  const prefix = store.keys.data(runId, "streams");
-  const streams = await store.list({ prefix });
-  for (const item of streams) await store.deleteRange({ prefix: store.keys.stream(nameOf(item)) });
-  if (streams.length > 0) await store.deleteRange({ prefix });
+  for await (const items of pagesOf(store, rangeOf(store.keys.data(runId, "streams")), keysPerCommit)) {
+    for (const item of items) await store.deleteRange({ prefix: store.keys.stream(nameOf(item)) });
+    await store.txn({ then: items.map(({ key }) => deletion(key)) });
+  }
 }
 
 async function stripPayloads(store: Store, runId: string): Promise<void> {

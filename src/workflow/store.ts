@@ -7,9 +7,11 @@
 import { RunExpiredError, WorkflowWorldError } from "@workflow/errors";
 import { textOf } from "../base/bytes.ts";
 import { BalsaError } from "../base/errors/balsa-error.ts";
+import { isError } from "../base/errors/caught.ts";
 import type { Item, KeyHead } from "../client/api/item.ts";
 import type { Compare, Operation, OperationResult, Transaction, TransactionResult } from "../client/api/transaction.ts";
 import type { BalsaClient } from "../client/balsa-client.ts";
+import type { CallOptions } from "../client/call/call.ts";
 import type { KeyRange } from "../client/call/range.ts";
 import type { Keys } from "./keys.ts";
 
@@ -19,10 +21,17 @@ export const timeoutMs = 30_000;
 export class Store {
   readonly keys: Keys;
   readonly connect: () => Promise<BalsaClient>;
+  readonly #options: CallOptions;
 
-  constructor(keys: Keys, connect: () => Promise<BalsaClient>) {
+  constructor(keys: Keys, connect: () => Promise<BalsaClient>, signal?: AbortSignal) {
     this.keys = keys;
     this.connect = connect;
+    this.#options = { timeoutMs, signal };
+  }
+
+  /** For a task, whose stop must not wait for an unreachable cluster. */
+  until(signal: AbortSignal): Store {
+    return new Store(this.keys, this.connect, signal);
   }
 
   async call<T>(run: (client: BalsaClient) => Promise<T>): Promise<T> {
@@ -34,7 +43,7 @@ export class Store {
   }
 
   txn(transaction: Transaction): Promise<TransactionResult> {
-    return this.call((client) => client.txn(transaction, { timeoutMs }));
+    return this.call((client) => client.txn(transaction, this.#options));
   }
 
   /** Reads at one revision. */
@@ -43,15 +52,15 @@ export class Store {
   }
 
   get(key: string): Promise<Item | undefined> {
-    return this.call((client) => client.getItem(key, { timeoutMs }));
+    return this.call((client) => client.getItem(key, this.#options));
   }
 
   list(range: KeyRange): Promise<Item[]> {
-    return this.call((client) => Array.fromAsync(client.list(range, { timeoutMs })));
+    return this.call((client) => Array.fromAsync(client.list(range, this.#options)));
   }
 
   async deleteRange(range: KeyRange): Promise<void> {
-    await this.call((client) => client.deleteRange(range, { atomic: false, timeoutMs }));
+    await this.call((client) => client.deleteRange(range, { ...this.#options, atomic: false }));
   }
 }
 
@@ -78,6 +87,11 @@ export function worldError(message: string, status: number, code?: string): Erro
 
 export function goneError(runId: string): Error {
   return new RunExpiredError(`The data of run ${runId} was deleted`, runId);
+}
+
+/** Whether a call to the cluster has failed, which may have taken effect. Any other error is a rule's rejection. */
+export function isCallFailure(error: unknown): error is Error & { readonly cause: BalsaError } {
+  return isError(error) && error.cause instanceof BalsaError;
 }
 
 export function asWorldError(cause: unknown): unknown {

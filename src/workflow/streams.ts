@@ -192,6 +192,6 @@ export class Streams {
     const skipped = from - Number(nameOf(item));
     if (chunks === undefined || skipped >= count) return [];
     const all = (await unpack(this.#store, runId, chunks)) as Uint8Array[];
-    return all.slice(skipped).map((chunk) => chunk.slice());
+    return all.slice(skipped).map((chunk) => new Uint8Array(chunk));
   }
 }

@@ -9,13 +9,14 @@ import type { BalsaClient } from "../client/balsa-client.ts";
 import { internalsOf } from "../client/internals.ts";
 import type { Queue } from "../client/recipes/queue/queue-types.ts";
 import type { Task } from "../client/tasks/task.ts";
+import type { BalsaWorld } from "./balsa-world.ts";
 import { digestOf } from "./keys.ts";
 import { createBatch, createEvent, type EventRequest } from "./log/create-events.ts";
 import { specVersion } from "./log/records.ts";
 import { LogWriter } from "./log/writer.ts";
 import type { WorldSettings } from "./options.ts";
 import { type Message, type Payload, send } from "./queue/message.ts";
-import { FlowRoute } from "./queue/route.ts";
+import { checkEvent, FlowRoute } from "./queue/route.ts";
 import { AppServer } from "./queue/server.ts";
 import { DeliveryWorker } from "./queue/worker.ts";
 import { getEvent, listCorrelated, listEvents } from "./reads/events.ts";
@@ -25,13 +26,6 @@ import { getStep, listSteps } from "./reads/steps.ts";
 import { sweep } from "./retention.ts";
 import { Store } from "./store.ts";
 import { Streams } from "./streams.ts";
-
-export interface BalsaWorld extends World {
-  /** Lets this process work on runs. It does not wait for the app's server. */
-  start(): Promise<void>;
-  /** Stops the work of this process, after `drain`. The client that was passed in stays open. */
-  close(): Promise<void>;
-}
 
 /** Under this key, a World has its flow route. A reload may load this module again, so the key is a global one. */
 export const routeKey: unique symbol = Symbol.for("balsa/workflow//route");
@@ -57,7 +51,7 @@ export function assembleWorld(connect: () => Promise<BalsaClient>, settings: Wor
     getDeploymentId: () => Promise.resolve("balsa"),
     queue: (queueName, payload, options) => send(store, openQueue, { queueName, payload: payload as Payload }, options),
     createQueueHandler: (prefix, handler) => (request) => route.respond(request, prefix, handler),
-    ...storageOf(store, route),
+    ...storageOf(store),
     streams: streamsOf(new Streams(store)),
     async start() {
       const [client, queue] = [await connect(), await openQueue()];
@@ -68,7 +62,7 @@ export function assembleWorld(connect: () => Promise<BalsaClient>, settings: Wor
           const server = new AppServer(route, settings.url, task);
           return new DeliveryWorker({ queue, server, task, clock: link.clusterClock }).run(settings.work);
         }),
-        runtime.start(`${label}.keep`, settings.work, (task) => sweep(store, settings.keepMs, task)),
+        runtime.start(`${label}.keep`, settings.work, (task) => sweep(store.until(task.signal), settings.keepMs, task)),
       ];
     },
     async close() {
@@ -80,7 +74,7 @@ export function assembleWorld(connect: () => Promise<BalsaClient>, settings: Wor
 }
 
 /** The casts choose among the SDK's overloads, which differ only in whether they have payloads. */
-function storageOf(store: Store, route: FlowRoute): Pick<World, "runs" | "steps" | "events" | "hooks"> {
+function storageOf(store: Store): Pick<World, "runs" | "steps" | "events" | "hooks"> {
   const { keys } = store;
   const writer = new LogWriter(store);
   type Params = { readonly resolveData?: string } | undefined;
@@ -96,11 +90,11 @@ function storageOf(store: Store, route: FlowRoute): Pick<World, "runs" | "steps"
     } as World["steps"],
     events: {
       create: async (runId: string | null, event: EventRequest, params?: CreateEventParams) => {
-        route.checkEvent(runId, event);
+        checkEvent(runId, event);
         return await createEvent({ store, writer }, runId, event, params);
       },
       async createBatch(runId, requests, params) {
-        for (const { event } of requests) route.checkEvent(runId, event);
+        for (const { event } of requests) checkEvent(runId, event);
         return await createBatch({ store, writer }, runId, requests, params);
       },
       get: (runId, eventId, params) => getEvent(store, runId, eventId, params?.resolveData),

@@ -11,7 +11,7 @@ import { readEvents } from "../reads/events.ts";
 import { publicHook } from "../reads/hooks.ts";
 import { withPayloads } from "../reads/runs.ts";
 import { cleanUp } from "../retention.ts";
-import { type Store, worldError } from "../store.ts";
+import { isCallFailure, type Store, worldError } from "../store.ts";
 import { type EventBody, type Fields, hasEnded, publicEvent, publicRun } from "./records.ts";
 import type { Appended } from "./rules.ts";
 import { inlineBytesPerCommit, type LogWriter } from "./writer.ts";
@@ -99,12 +99,25 @@ async function appendAll(
     const createdAt = (inBand ? occurredAt : undefined) ?? new Date();
     events.push({ eventType, specVersion, correlationId, createdAt, eventData: event.eventData && rest, payload });
   }
-  const appended = await writer.append(runId, { events, expectedSeqInBand: inBand ? expectedSeqInBand : undefined });
-  // A `run_started` repeats the input of `run_created`.
-  const stored = new Set([appended.creation, ...appended.rows].map((row) => row?.payload));
-  for (const prefix of events.map(({ payload }) => (stored.has(payload) ? undefined : partsOf(payload))))
+  try {
+    const appended = await writer.append(runId, { events, expectedSeqInBand: inBand ? expectedSeqInBand : undefined });
+    // A `run_started` repeats the input of `run_created`.
+    const stored = new Set([appended.creation, ...appended.rows].map((row) => row?.payload));
+    await deleteParts(
+      store,
+      events.filter(({ payload }) => !stored.has(payload)),
+    );
+    return appended;
+  } catch (error) {
+    if (!isCallFailure(error)) await deleteParts(store, events);
+    throw error;
+  }
+}
+
+/** After a failure, they stay as long as their run. */
+async function deleteParts(store: Store, unstored: readonly EventBody[]): Promise<void> {
+  for (const prefix of unstored.map(({ payload }) => partsOf(payload)))
     if (prefix !== undefined) await store.deleteRange({ prefix }).catch(() => undefined);
-  return appended;
 }
 
 /** The events that others have written since the writer read the log. With `hasMore`, the SDK reads them itself. */

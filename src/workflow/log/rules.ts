@@ -25,10 +25,10 @@ import {
   type HookRecord,
   hasEnded,
   hookIn,
+  specVersion as ownSpecVersion,
   type Row,
   type RunRecord,
   runIn,
-  specVersion,
 } from "./records.ts";
 
 /** Events that are appended together or not at all. */
@@ -86,9 +86,7 @@ function create(draft: Draft, event: EventBody | undefined): Row {
   const { workflowName, deploymentId, executionContext, attributes = {} } = event?.eventData ?? {};
   if (event === undefined || !/^run_(created|started)$/.test(event.eventType) || typeof workflowName !== "string")
     throw new WorkflowRunNotFoundError(runId);
-  if (event.specVersion !== specVersion)
-    throw worldError(`Balsa runs only spec version ${specVersion}, which needs workflow 5.13 or a later 5.x`, 400);
-  const { createdAt } = event;
+  const { createdAt, specVersion = 0 } = event;
   const fields = { runId, workflowName, deploymentId, executionContext, specVersion, createdAt, updatedAt: createdAt };
   putRun(draft, { ...fields, attributes: attributes as RunRecord["attributes"], status: "pending" });
   return draft.append({ ...event, eventType: "run_created" }, true);
@@ -112,6 +110,12 @@ function apply(draft: Draft, event: EventBody, isInBand: boolean): EventBody | u
   switch (eventType) {
     case "run_started":
       if (run.status === "running") return undefined;
+      // Not at its creation, because the SDK's suite writes to a run of version 8 that never starts.
+      if (run.specVersion !== ownSpecVersion)
+        throw worldError(
+          `Balsa runs only spec version ${ownSpecVersion}, which needs workflow 5.13 or a later 5.x`,
+          400,
+        );
       putRun(draft, { ...run, status: "running", startedAt: createdAt });
       return { eventType, createdAt, specVersion: event.specVersion };
     case "run_completed":

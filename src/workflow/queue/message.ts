@@ -41,10 +41,16 @@ export interface Message {
 /** The fields of the SDK's payloads that decide about a delivery. */
 export interface Payload {
   readonly runId?: string;
-  readonly stepId?: string;
+  readonly stepId?: string | undefined;
   readonly runInput?: unknown;
   readonly waitContinuation?: { readonly resumeAtMs?: number };
   readonly __healthCheck?: boolean;
+}
+
+/** As the SDK's `orchestratorRunIdOf`, whose module would load all its schemas. */
+export function orchestrates({ runId, stepId, waitContinuation, __healthCheck }: Payload): boolean {
+  if (__healthCheck === true || runId === undefined) return false;
+  return stepId === undefined && !Number.isFinite(waitContinuation?.resumeAtMs);
 }
 
 export function bodyOf({ body }: Message): Packed {
@@ -66,17 +72,16 @@ export async function send(
   { idempotencyKey, delaySeconds }: QueueOptions = {},
 ): Promise<{ messageId: MessageId }> {
   const runId = payload.__healthCheck === true ? "" : (payload.runId ?? "");
-  // As the SDK's `orchestratorRunIdOf`, whose module would load all its schemas.
-  const orchestrates =
-    runId !== "" && payload.stepId === undefined && payload.waitContinuation?.resumeAtMs === undefined;
   const message: Message = {
-    ...{ messageId: `msg_${randomUUID()}`, queueName, runId, orchestrates, startsRun: payload.runInput !== undefined },
-    ...{
-      body: encode(await pack(store, runId, payload)).toBase64(),
-      sentAtMs: Date.now(),
-      deliveries: 0,
-      uncounted: 0,
-    },
+    messageId: `msg_${randomUUID()}`,
+    queueName,
+    runId,
+    body: encode(await pack(store, runId, payload)).toBase64(),
+    orchestrates: orchestrates(payload),
+    startsRun: payload.runInput !== undefined,
+    sentAtMs: Date.now(),
+    deliveries: 0,
+    uncounted: 0,
   };
   const once = idempotencyKey === undefined ? {} : { id: digestOf(`${runId} ${idempotencyKey}`), uniqueFor };
   await store.call(async () =>

@@ -36,13 +36,15 @@ interface Delivery {
   lacksCode: boolean;
 }
 
+/** Shared by all Worlds, since the SDK may write through another one after a reload. */
+const currentDelivery = new AsyncLocalStorage<Delivery>();
+
 const errorLengthMax = 2_000;
 
 export class FlowRoute {
   /** The route of the World that has replaced this one. The SDK keeps the first handler that it was given. */
   successor: Pick<FlowRoute, "respond"> | undefined;
   readonly #store: Store;
-  readonly #deliveries = new AsyncLocalStorage<Delivery>();
   #seal: Seal | undefined;
 
   constructor(store: Store) {
@@ -50,36 +52,21 @@ export class FlowRoute {
   }
 
   /** Reads the secret again, since a cluster that was replaced may have another. */
-  async loadSeal(): Promise<Seal> {
-    this.#seal = await Seal.load(this.#store);
+  async loadSeal(signal: AbortSignal): Promise<Seal> {
+    this.#seal = await Seal.load(this.#store.until(signal));
     return this.#seal;
   }
 
   async respond(incoming: Request, prefix: string, handler: Handler): Promise<Response> {
     if (this.successor !== undefined) return await this.successor.respond(incoming, prefix, handler);
     const nonce = incoming.headers.get(nonceHeader);
-    const seal = nonce === null ? undefined : (this.#seal ?? (await this.loadSeal()));
+    const seal = nonce === null ? undefined : (this.#seal ?? (await this.loadSeal(incoming.signal)));
     const request = seal?.open(await sealedTextOf(incoming.body), `request ${nonce}`) as RouteRequest | undefined;
     if (seal === undefined || request === undefined)
       return Response.json({ error: "Only the workers of this app's World may call this route" }, { status: 401 });
     const response = request.kind === "probe" ? { kind: "done" } : await this.#deliver(request, prefix, handler);
     const init = { status: response.kind === "failed" ? 500 : 200, headers: { "content-type": "application/json" } };
     return new Response(seal.close(response, `response ${nonce}`), init);
-  }
-
-  /**
-   * Throws instead of letting the SDK record that this process lacks a workflow or a step: in a rolling deploy, another
-   * one may have it. A step's start is rejected too, since it would use up an attempt.
-   */
-  checkEvent(runId: string | null, { eventType, eventData = {} }: EventRequest): void {
-    const delivery = this.#deliveries.getStore();
-    if (delivery?.mayLeave !== true || delivery.runId !== runId) return;
-    const { stepName, errorCode } = eventData;
-    const lacksWorkflow = eventType === "run_failed" && errorCode === "WORKFLOW_NOT_REGISTERED";
-    const lacksStep = /^step_(started|failed)$/.test(eventType) && typeof stepName === "string" && !hasStep(stepName);
-    if (!lacksWorkflow && !lacksStep) return;
-    delivery.lacksCode = true;
-    throw worldError(`This process lacks code of run ${runId}, and leaves it to the others`, 503);
   }
 
   async #deliver(
@@ -94,7 +81,7 @@ export class FlowRoute {
     const about = { queueName, messageId: messageId as MessageId, createdAt: new Date(sentAtMs), ...counts };
     try {
       const payload = await unpack(this.#store, runId, bodyOf(message));
-      const result = await this.#deliveries.run(delivery, () => handler(payload, about));
+      const result = await currentDelivery.run(delivery, () => handler(payload, about));
       const seconds = (result as { timeoutSeconds?: number } | undefined)?.timeoutSeconds;
       if (delivery.lacksCode) return { kind: "lacksCode" };
       return seconds === undefined
@@ -114,6 +101,23 @@ export class FlowRoute {
     const [gone, run] = results.map(itemIn);
     return gone !== undefined || (run === undefined && !startsRun);
   }
+}
+
+/**
+ * Throws instead of letting the SDK record that this process lacks a workflow or a step: in a rolling deploy, another
+ * one may have it. A step's start is rejected too, since it would use up an attempt.
+ */
+export function checkEvent(runId: string | null, { eventType, eventData = {} }: EventRequest): void {
+  const delivery = currentDelivery.getStore();
+  if (delivery?.mayLeave !== true || delivery.runId !== runId) return;
+  const { stepName, errorCode } = eventData;
+  const lacksWorkflow = eventType === "run_failed" && errorCode === "WORKFLOW_NOT_REGISTERED";
+  const lacksStep = /^step_(started|failed)$/.test(eventType) && typeof stepName === "string" && !hasStep(stepName);
+  const failsOfRejection = delivery.lacksCode && /^(run_failed|step_failed|step_retrying)$/.test(eventType);
+  if (!lacksWorkflow && !lacksStep && !failsOfRejection) return;
+  delivery.lacksCode = true;
+  // After a status from 500 on, the SDK would repeat the write for minutes, and the message would stay here.
+  throw worldError(`This process lacks code of run ${runId}, and leaves it to the others`, 424);
 }
 
 /** The SDK also finds a step below another root folder, and its built-in steps by their bare names. */

@@ -34,12 +34,15 @@ export class Seal {
     return item === undefined ? await Seal.load(store) : new Seal(item.value);
   }
 
-  /** Returns JSON, which every framework passes on unchanged. Only an `open` with the same `context` accepts it. */
-  close(value: unknown, context: string): string {
+  /**
+   * Returns JSON, which every framework passes on unchanged. Only an `open` with the same `context` accepts it. `runId`
+   * stays readable, because the SDK's suite counts a run's deliveries by it.
+   */
+  close(value: unknown, context: string, runId?: string): string {
     const nonce = randomBytes(nonceBytes);
     const cipher = createCipheriv(algorithm, this.#secret, nonce, { authTagLength }).setAAD(Buffer.from(context));
     const text = [cipher.update(JSON.stringify(value)), cipher.final()];
-    return JSON.stringify({ sealed: Buffer.concat([nonce, cipher.getAuthTag(), ...text]).toString("base64") });
+    return JSON.stringify({ runId, sealed: Buffer.concat([nonce, cipher.getAuthTag(), ...text]).toString("base64") });
   }
 
   /** Undefined for anything that `close` has not made. */

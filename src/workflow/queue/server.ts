@@ -76,7 +76,7 @@ export class AppServer {
     this.#found = undefined;
     void this.#reportUntil(signal, () => reason);
     for (let round = 0; !signal.aborted; round++) {
-      seal ??= await this.#route.loadSeal().catch((cause: unknown) => void (reason = messageOf(cause)));
+      seal ??= await this.#route.loadSeal(task.signal).catch((cause: unknown) => void (reason = messageOf(cause)));
       const bases = round === 0 && former !== undefined ? [former] : await this.#candidates(round);
       for (const base of bases)
         if (seal !== undefined && !probing.has(base) && probing.add(base)) void probe({ base, seal });
@@ -109,6 +109,7 @@ export class AppServer {
   /** Not `fetch`, which gives up on a response after five minutes. */
   async #post({ base, seal }: Target, request: RouteRequest, signal: AbortSignal): Promise<RouteResponse> {
     const nonce = newNonce();
+    const runId = request.kind === "delivery" ? request.message.runId : undefined;
     const [transport, agent] = base.startsWith("https:") ? [https, this.#agents.https] : [http, this.#agents.http];
     const options = {
       method: "POST",
@@ -118,7 +119,7 @@ export class AppServer {
     };
     const response = await new Promise<IncomingMessage>((resolve, reject) => {
       const sending = transport.request(`${base}${WORKFLOW_ROUTE_BASE}/flow`, options, resolve);
-      sending.on("error", reject).end(seal.close(request, `request ${nonce}`));
+      sending.on("error", reject).end(seal.close(request, `request ${nonce}`, runId));
     });
     const opened = seal.open(await sealedTextOf(response), `response ${nonce}`);
     if (opened === undefined) throw new Error(`a response with status ${response.statusCode} is not from this World`);
