@@ -22,6 +22,7 @@ export const quickPaths: readonly string[] = [
   "test/unit/client/recipes/follow.test.ts",
   "test/unit/nestjs/throttler.test.ts",
   "test/unit/testing/memory-cluster.test.ts",
+  "test/unit/workflow/world.test.ts",
   // The checks of the docs and of the project.
   "test/project/release",
   ...[
