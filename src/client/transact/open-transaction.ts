@@ -96,7 +96,7 @@ export interface OpenTransaction {
    * @example
    * await client.transact((tx) => tx.add(client.queue("mails"), "ada@example.com"));
    */
-  add<T, Value extends T = T>(this: void, queue: Queue<T>, value: Value, options?: AddOptions): void;
+  add<T, Value extends T = T>(this: void, queue: Queue<T>, value: Value, options?: Omit<AddOptions, "timeoutMs">): void;
   /**
    * Acknowledges a queue's job in the commit, so the writes happen exactly once. A worker with `keep` stores `result`.
    * If the attempt has lost its item, `transact` fails with `PRECONDITION_FAILED`, writes nothing, and does not call
