@@ -11,6 +11,7 @@ import type { MessageId, World } from "@workflow/world";
 import { messageOf } from "../../base/errors/caught.ts";
 import { itemIn } from "../../client/api/transaction.ts";
 import type { EventRequest } from "../log/create-events.ts";
+import { runIn } from "../log/records.ts";
 import { unpack } from "../payloads.ts";
 import { type Store, worldError } from "../store.ts";
 import { bodyOf, type Message } from "./message.ts";
@@ -94,12 +95,12 @@ export class FlowRoute {
     }
   }
 
-  /** Whether the message's run is gone, so that no delivery can succeed. */
+  /** Whether the message's run is gone or cancelled, so that no delivery can succeed. */
   async #isObsolete({ runId, startsRun }: Message): Promise<boolean> {
     const { keys } = this.#store;
     const results = await this.#store.read([keys.gone(runId), keys.run(runId)].map((key) => ({ get: { key } })));
     const [gone, run] = results.map(itemIn);
-    return gone !== undefined || (run === undefined && !startsRun);
+    return gone !== undefined || (run === undefined ? !startsRun : runIn(run)?.status === "cancelled");
   }
 }
 

@@ -50,6 +50,17 @@ describe("a World's deliveries", () => {
     expect(stage.reports).to.deep.equal(["delivery 2 for run a has failed: broken"]);
   });
 
+  it("end without a report if their run is cancelled meanwhile", async () => {
+    await begin(stage.world, "a");
+    const app = await stage.app(async (_, world) => {
+      await write(stage.world, "a", "run_cancelled");
+      await write(world, "a", "step_created s");
+    });
+    await send(stage.world, { runId: "a" });
+    await stage.drained(500);
+    expect([countsOf(app), stage.reports]).to.deep.equal([[1], []]);
+  });
+
   it("last 20 minutes without being repeated", async () => {
     const step = Promise.withResolvers<void>();
     const app = await stage.app(() => step.promise);
