@@ -3,16 +3,16 @@
  * Finds the app's server, and sends requests to its flow route. A server is the right one if it can open a sealed probe.
  */
 
-import http, { type IncomingMessage } from "node:http";
+import http, { type ClientRequest, type IncomingMessage } from "node:http";
 import https from "node:https";
 import { networkInterfaces } from "node:os";
-import { createWorkflowBaseUrl, WORKFLOW_ROUTE_BASE } from "@workflow/utils";
+import { createWorkflowBaseUrl, globalSingleton, WORKFLOW_ROUTE_BASE } from "@workflow/utils";
 import { getAllPorts } from "@workflow/utils/get-port";
 import { ownPorts } from "../../base/address/own-ports.ts";
 import { joinSignals } from "../../base/async/abort.ts";
 import { sleep } from "../../base/async/timer.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
-import { messageOf } from "../../base/errors/caught.ts";
+import { codeOf, messageOf } from "../../base/errors/caught.ts";
 import type { TaskContext } from "../../client/tasks/task.ts";
 import type { FlowRoute, RouteRequest, RouteResponse } from "./route.ts";
 import { newNonce, nonceHeader, type Seal, sealedTextOf } from "./seal.ts";
@@ -43,9 +43,15 @@ export class AppServer {
     return this.#search;
   }
 
-  /** Undefined if nothing was sent, because the server is in doubt. Rejects unless the flow route has responded. */
+  /** Undefined if it was not sent, because the server is in doubt. Rejects unless the flow route has responded. */
   async send(request: RouteRequest, signal: AbortSignal): Promise<RouteResponse | undefined> {
-    return this.#found && (await this.#post(this.#found, request, signal));
+    const target = this.#found;
+    if (target === undefined) return undefined;
+    const sending = this.#connect(target, signal);
+    if (sending.reusedSocket) return await exchange(sending, target, request);
+    // Another server may have taken the port since the last connection, so a new one starts with a probe.
+    const proof = await exchange(sending, target, { kind: "probe" }).catch(() => undefined);
+    return proof && (await exchange(this.#connect(target, signal), target, request));
   }
 
   close(): void {
@@ -64,11 +70,12 @@ export class AppServer {
     const probe = async (target: Target): Promise<void> => {
       const limited = joinSignals([signal, AbortSignal.timeout(probeTimeoutMs)]);
       try {
-        await this.#post(target, { kind: "probe" }, limited.signal);
+        await exchange(this.#connect(target, limited.signal), target, { kind: "probe" });
         this.#found ??= target;
+        sharePort(this.#found.base);
         ended.abort();
       } catch (cause) {
-        if (this.#url !== undefined || !isUnsent(cause)) reason = `${target.base}: ${messageOf(cause)}`;
+        if (this.#url !== undefined || codeOf(cause) !== "ECONNREFUSED") reason = `${target.base}: ${messageOf(cause)}`;
       }
       limited.release();
       probing.delete(target.base);
@@ -107,24 +114,36 @@ export class AppServer {
   }
 
   /** Not `fetch`, which gives up on a response after five minutes. */
-  async #post({ base, seal }: Target, request: RouteRequest, signal: AbortSignal): Promise<RouteResponse> {
-    const nonce = newNonce();
-    const runId = request.kind === "delivery" ? request.message.runId : undefined;
+  #connect({ base }: Target, signal: AbortSignal): ClientRequest {
     const [transport, agent] = base.startsWith("https:") ? [https, this.#agents.https] : [http, this.#agents.http];
-    const options = {
-      method: "POST",
-      headers: { "content-type": "application/json", [nonceHeader]: nonce },
-      agent,
-      signal,
-    };
-    const response = await new Promise<IncomingMessage>((resolve, reject) => {
-      const sending = transport.request(`${base}${WORKFLOW_ROUTE_BASE}/flow`, options, resolve);
-      sending.on("error", reject).end(seal.close(request, `request ${nonce}`, runId));
-    });
-    const opened = seal.open(await sealedTextOf(response), `response ${nonce}`);
-    if (opened === undefined) throw new Error(`a response with status ${response.statusCode} is not from this World`);
-    return opened as RouteResponse;
+    return transport.request(`${base}${WORKFLOW_ROUTE_BASE}/flow`, { method: "POST", agent, signal });
   }
+}
+
+async function exchange(sending: ClientRequest, { seal }: Target, request: RouteRequest): Promise<RouteResponse> {
+  const nonce = newNonce();
+  const runId = request.kind === "delivery" ? request.message.runId : undefined;
+  const response = await new Promise<IncomingMessage>((resolve, reject) => {
+    sending.on("response", resolve).on("error", reject);
+    sending.setHeader("content-type", "application/json").setHeader(nonceHeader, nonce);
+    sending.end(seal.close(request, `request ${nonce}`, runId));
+  });
+  const { socket, statusCode } = response;
+  const opened = seal.open(await sealedTextOf(response), `response ${nonce}`);
+  if (opened !== undefined) return opened as RouteResponse;
+  socket.destroy();
+  throw new Error(`a response with status ${statusCode} is not from this World`);
+}
+
+/**
+ * Without `PORT`, the SDK would probe every port of this process for the address of its webhooks, a node's too.
+ *
+ * Relies on an internal: the global in which the SDK keeps that port. Tested in `test/project/install/workflows-example.test.ts`.
+ */
+function sharePort(base: string): void {
+  const { hostname, port } = new URL(base);
+  if (process.env["PORT"] || port === "" || !["localhost", ...ownHosts()].includes(hostname)) return;
+  globalSingleton("@workflow/core//devServerPort", 2, (): { cachedPort?: number } => ({})).cachedPort = Number(port);
 }
 
 interface Target {
@@ -133,11 +152,6 @@ interface Target {
 }
 
 const keepAlive = { keepAlive: true, timeout: 4_000 };
-
-/** Whether the request has certainly reached no server. */
-export function isUnsent(cause: unknown): boolean {
-  return (cause as NodeJS.ErrnoException | undefined)?.code === "ECONNREFUSED";
-}
 
 function ownHosts(): string[] {
   try {

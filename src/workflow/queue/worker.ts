@@ -16,7 +16,7 @@ import type { TaskContext } from "../../client/tasks/task.ts";
 import { partsOf } from "../payloads.ts";
 import { addOptionsOf, bodyOf, type Message } from "./message.ts";
 import type { RouteResponse } from "./route.ts";
-import { type AppServer, isUnsent } from "./server.ts";
+import type { AppServer } from "./server.ts";
 
 const backoffSecondsMax = 300;
 /** How long a run may look for a process with its code. */
@@ -99,11 +99,12 @@ export class DeliveryWorker {
       response = await server.send({ kind: "delivery", message, mayLeave }, job.signal);
     } catch (cause) {
       if (job.signal.aborted) return { message };
-      if (!isUnsent(cause)) response = { kind: "failed", error: messageOf(cause) };
       pauseWorkerOf(job, server.find());
+      return this.#backOff(message, messageOf(cause));
     }
     switch (response?.kind) {
       case undefined:
+        if (!job.signal.aborted) pauseWorkerOf(job, server.find());
         return unsent;
       case "done":
         return undefined;

@@ -177,8 +177,8 @@ describe("the example of workflows", function () {
       const start = (at: number): Promise<Child> => {
         const { args, env } = framework.start(port + at);
         const cluster = { BALSA_PEER: peers.slice(0, at + 1).join(), BALSA_EXPECT: "1", BALSA_TOKENS: "off" };
-        // The second has `PORT`. Without a grace period, it would wait 20 s for a successor.
-        const own = at === 1 ? { PORT: `${port + at}`, BALSA_GRACE_PERIOD: "6s" } : {};
+        // Without a grace period, the second would wait 20 s for a successor.
+        const own = at === 1 ? { BALSA_GRACE_PERIOD: "6s" } : {};
         return serve(args, port + at, {
           ...env,
           ...cluster,
@@ -189,6 +189,8 @@ describe("the example of workflows", function () {
       };
       const [old, successor] = [await start(0), await start(1)];
       await useEachFeature(port, port + 1);
+      // Neither the World nor the SDK has probed a node's port.
+      for (const child of [old, successor]) expect(String(child.output("both"))).not.to.match(/connection (from|to)/);
 
       const id = await post(port, "/start", "deploys");
       await tokensAt(port + 1, id, [], 1);

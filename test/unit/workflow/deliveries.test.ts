@@ -218,6 +218,23 @@ describe("a World's deliveries", () => {
       expect(app.deliveries.map(({ payload }) => payload["runId"])).to.have.members(["a", "b"]);
     });
 
+    it("are not sent over a new connection before its server has passed a probe", async () => {
+      const app = await stage.app();
+      const route = app.listener.respond;
+      app.listener.respond = (request, response) => route(request, response.setHeader("connection", "close"));
+      await send(stage.world, { runId: "first" });
+      await stage.drained();
+      const bodies: string[] = [];
+      app.listener.respond = (request, response) =>
+        void text(request).then((body) => bodies.push(body) && response.end(body));
+      await send(stage.world, { runId: "secret-run" });
+      await stage.reach("a second probe", () => bodies.length > 1);
+      expect(bodies.join()).not.to.include("secret-run");
+      app.listener.respond = route;
+      await stage.drained(100);
+      expect(countsOf(app)).to.deep.equal([1, 1]);
+    });
+
     it("do not go to the route of another World", async () => {
       const other = await stage.app(undefined, { name: "other" });
       const statuses: number[] = [];
