@@ -52,7 +52,7 @@ import { listFailureOf } from "./loop/list.ts";
 import { isLineDue, newWaitLog } from "./loop/wait-log.ts";
 import { AddressWait } from "./setup/address-wait.ts";
 import { chooseAloneAddresses } from "./setup/alone.ts";
-import { isReady, predatesToken } from "./setup/owner-probes.ts";
+import { isReady } from "./setup/owner-probes.ts";
 
 const retryMs = 200;
 const conflictsMax = 8;
@@ -81,7 +81,6 @@ export interface AbandonedStart {
   /** The last known list of peers. */
   readonly addresses: readonly string[];
   readonly time: StopTime;
-  readonly isPrivate: boolean;
 }
 
 /** How a take-over that another thread has finished ends. */
@@ -131,14 +130,11 @@ export class InstanceRunner {
   #isOwner = false;
   /** Set when the wait for a take-over has timed out. */
   #hasGivenUp = false;
-  /** Whether a node that this process starts requires the directory's token. */
-  #isPrivate: boolean;
 
   constructor(config: RunnerConfig, host?: RunnerHost) {
     this.#config = config;
     this.#log = loggerOf(config.options.log);
     this.#host = host;
-    this.#isPrivate = config.environment.isPrivate === true;
     this.#directoryWatch = DirectoryWatch.open(config.directory.root);
     this.replaced = this.#directoryWatch.replaced;
     onAbort(this.replaced, () => this.#interruption.abort());
@@ -314,7 +310,7 @@ export class InstanceRunner {
     const list = new PeerList(this.#config.peers, this.#knownPeers);
     list.refreshNow();
     const time = this.#stopState.plan;
-    return { hasLock: this.#hasLock, openDatabases, addresses: list.addresses, time, isPrivate: this.#isPrivate };
+    return { hasLock: this.#hasLock, openDatabases, addresses: list.addresses, time };
   }
 
   /** Instead of `run`: finishes an abandoned take-over, and stops. */
@@ -450,7 +446,7 @@ export class InstanceRunner {
     if (this.#isReady && this.#nodeObstacle === null) this.siblings.offer();
     this.#owner = (await directory.readOwner()) ?? this.#owner;
     const owner = this.#owner;
-    if (this.#isReady) return await this.#stayOpenAfter(owner);
+    if (this.#isReady) return;
     if (owner === null || !(await isReady(owner, await directory.readClusterId()))) {
       this.#logWaiting(`another process runs the instance in ${directory.root}, and is not ready`);
       return;
@@ -461,25 +457,14 @@ export class InstanceRunner {
         `another process uses ${directory.root} for "${owner.name}" with expect ${owner.expect}, not for "${name}" with expect ${expect}`,
       );
     }
-    await this.#stayOpenAfter(owner);
     this.#log.info(`another process runs the instance in ${directory.root}: this one is a client`);
     if (this.#nodeObstacle === null) this.siblings.offer();
     this.#ready.resolve(owner);
   }
 
-  /** During a reload, further processes of the owner's release may still run when this one takes over. */
-  async #stayOpenAfter(owner: Owner | null): Promise<void> {
-    if (!this.#isPrivate || owner === null || owner.isPrivate !== undefined) return;
-    if (!(await predatesToken(owner, await this.#config.directory.readClusterId()))) return;
-    this.#isPrivate = false;
-    this.#log.warn(
-      "an earlier release runs this app's node, so it stays open to all local users until the next restart",
-    );
-  }
-
   async #runInstance(): Promise<void> {
     const { peers, cluster, given, isAlone, backups, environment, directory, startedAtMs } = this.#config;
-    const isPrivate = this.#isPrivate;
+    const isPrivate = environment.isPrivate === true;
     // Beside the lock, the file of a killed node would have commands send the token to its former port.
     if (isPrivate) removeLocalEndpoint(directory.root);
     const alone = isAlone ? await chooseAloneAddresses(given, await directory.readOwner()) : null;
@@ -508,7 +493,7 @@ export class InstanceRunner {
     this.#instance = new Instance({
       cluster: { ...cluster, httpAddr: addresses.advertiseHttp, raftAddr: addresses.advertiseRaft },
       options,
-      environment: { ...environment, isPrivate, abandoned: this.#abandonment.node.signal },
+      environment: { ...environment, abandoned: this.#abandonment.node.signal },
       directory,
       directoryWatch: this.#directoryWatch,
       record,

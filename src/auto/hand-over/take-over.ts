@@ -29,6 +29,7 @@ export interface TakeOverPlan
   readonly peers: DnsSource | { readonly kind: "list"; readonly addresses: readonly string[] } | null;
   readonly hasProgram: boolean;
   readonly localToken: string | undefined;
+  readonly isPrivate: boolean;
 }
 
 export function startTakeOver(config: RunnerConfig, runner: InstanceRunner, write: (line: LogLine) => void): ExitPoll {
@@ -65,5 +66,6 @@ function planOf(config: RunnerConfig, abandoned: AbandonedStart): TakeOverPlan {
     backups: backups === undefined ? null : toPortable(backups),
     hasProgram: config.environment.hasProgram,
     localToken: config.environment.localToken,
+    isPrivate: config.environment.isPrivate === true,
   };
 }

@@ -7,7 +7,6 @@
 import { Agent } from "node:https";
 import { fingerprintOf, fingerprintPath } from "../../base/tls/fingerprint.ts";
 import { exchangeJson, type JsonResponse } from "../../cluster/join/http-exchange.ts";
-import { packageVersion } from "../../cluster/package-files.ts";
 import type { Owner } from "../directory.ts";
 
 /** Skips verification: the request stays on this machine. */
@@ -20,12 +19,6 @@ export async function isReady({ url }: Owner, clusterId: string | undefined): Pr
   const response = await get(url, fingerprintPath, clusterId);
   // An instance without a node has no fingerprint.
   return response !== null && (response.status !== 200 || response.body["fingerprint"] === fingerprintOf(clusterId));
-}
-
-/** Whether the owner runs a release whose processes send no token. Its file may be from before an upgrade. */
-export async function predatesToken({ url }: Owner, clusterId: string | undefined): Promise<boolean> {
-  const response = await get(url, "/status", clusterId);
-  return response?.status === 200 && response.body["version"] !== packageVersion();
 }
 
 function get(url: string, path: string, clusterId: string | undefined): Promise<JsonResponse | null> {

@@ -11,17 +11,16 @@ import { connect, type Socket } from "node:net";
 import { join } from "node:path";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
-import { InstanceDirectory } from "../../../src/auto/directory.ts";
 import { directoryHeaderOf } from "../../../src/base/http/private-node.ts";
 import { OwnerTransport } from "../../../src/cli/io/owner-transport.ts";
 import { BalsaClient } from "../../../src/client/balsa-client.ts";
 import { NodeTransport } from "../../../src/client/transport/node-transport.ts";
 import { type AutoInstance, type AutoOptions, auto } from "../../../src/index.ts";
-import { problem, respondJson, startFakeNode } from "../../support/client/fake-node.ts";
+import { problem, startFakeNode } from "../../support/client/fake-node.ts";
 import { callCli } from "../../support/cluster/call-cli.ts";
 import { Instances } from "../../support/cluster/instances.ts";
 import { runCli } from "../../support/cluster/run-cli.ts";
-import { failureOf, until, untilTrue } from "../../support/until.ts";
+import { failureOf, untilTrue } from "../../support/until.ts";
 
 let instances: Instances;
 
@@ -103,32 +102,6 @@ describe("the node of a single app", function () {
     await sibling.close();
     await untilTrue("it takes over", () => opened.role === "voter");
     expect(await statusOf("/key/order")).to.equal(200);
-  });
-
-  it("stays open after a take-over from release 0.14, until the next restart", async () => {
-    await (await start()).close();
-    const directory = await InstanceDirectory.open(instances.data(0));
-    const { isPrivate: _isPrivate, ...owner } = (await directory.readOwner()) ?? expect.fail("no owner");
-    const old = await startFakeNode(({ path }, response) =>
-      respondJson(response, path === "/cluster/fingerprint" ? 404 : 200, { version: "0.14.0" }),
-    );
-    const release = await directory.tryLock();
-    await directory.writeOwner({ ...owner, url: old.endpoint });
-    const successor = await start().finally(async () => {
-      await old.close();
-      await release?.();
-    });
-    await untilTrue("it takes over", () => successor.role === "voter");
-    expect(await statusOf("/status")).to.equal(200);
-    await logged("stays open to all local users");
-
-    // A file that the earlier release has left is no reason to stay open.
-    await until("its file", async () => (await directory.readOwner())?.isPrivate);
-    await directory.writeOwner(owner);
-    const next = await start();
-    await successor.close();
-    await untilTrue("it takes over", () => next.role === "voter");
-    expect(await statusOf("/status")).to.equal(401);
   });
 
   it("is open under balsa serve --auto", async () => {
