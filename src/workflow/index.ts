@@ -7,12 +7,14 @@
  */
 
 import { lazyImport } from "../base/async/lazy-import.ts";
+import { messageOf } from "../base/errors/caught.ts";
 import { isObject } from "../base/json/object.ts";
 import type { BalsaClient } from "../client/balsa-client.ts";
 import { checkOwnClient } from "../client/internals.ts";
 import { badRequest } from "../client/support/call-error.ts";
 import type { BalsaWorld } from "./balsa-world.ts";
 import { parseWorldOptions, type WorldOptions } from "./options.ts";
+import { worldError } from "./store.ts";
 import { assembleWorld, type OwnWorld, routeKey } from "./world.ts";
 
 export type { BalsaWorld, WorldOptions };
@@ -78,22 +80,30 @@ export function createWorld(options: CreateWorldOptions = {}): BalsaWorld {
     checkOwnClient(client);
     return assembleWorld(() => Promise.resolve(client), settings);
   }
+  const found = parseWorldOptions("createWorld", { ...options, name }, ["client"]);
   let opened: Promise<BalsaClient> | undefined;
-  const open = async (): Promise<BalsaClient> => {
-    try {
-      return await (await loadOpenClient()).openClient({});
-    } catch (cause) {
+  const open = (): Promise<BalsaClient> =>
+    findClient(found.keys.runs).catch((cause: unknown) => {
       opened = undefined;
       throw cause;
-    }
-  };
-  const world = assembleWorld(
-    () => (opened ??= open()),
-    parseWorldOptions("createWorld", { ...options, name }, ["client"]),
-  );
+    });
+  const world = assembleWorld(() => (opened ??= open()), found);
   const close = async (): Promise<void> => {
     await world.close();
     (await opened?.catch(() => undefined))?.close();
   };
   return { ...world, close };
+}
+
+/** Reads `key` once, so that a wrong address or credential gets advice that fits the SDK's tools. */
+async function findClient(key: string): Promise<BalsaClient> {
+  const client = await (await loadOpenClient()).openClient({});
+  try {
+    await client.getItem(key);
+    return client;
+  } catch (cause) {
+    client.close();
+    const advice = "Run this in a running app's folder, or set BALSA_ENDPOINTS, and BALSA_SECRET_FILE or BALSA_TOKEN";
+    throw worldError(`Cannot read from Balsa. ${advice}. The cause: ${messageOf(cause)}`, 503);
+  }
 }

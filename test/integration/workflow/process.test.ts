@@ -94,6 +94,9 @@ describe("a World beside auto", function () {
     const elsewhere = temporaryDirectory();
     expect(await list(elsewhere, { BALSA_WORKFLOW_NAME: "orders" })).to.equal("a\n");
     expect(await list(elsewhere, {})).to.equal("\n");
+    expect(await list(elsewhere, { BALSA_TOKEN: "wrong" }).catch(String)).to.include(
+      "BALSA_SECRET_FILE or BALSA_TOKEN",
+    );
     expect(await readdir(elsewhere)).to.deep.equal([]);
   });
 });
