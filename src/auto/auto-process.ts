@@ -23,10 +23,10 @@ import { makeClusterClient } from "./client.ts";
 import { DefaultLog } from "./default-log.ts";
 import { InstanceDirectory, type Owner } from "./directory.ts";
 import { runningJobsOf, setDrainOf } from "./hand-over/drain.ts";
-import { keepsDirectory, lastStepMsOf } from "./hand-over/ending.ts";
+import { keepsDirectory } from "./hand-over/ending.ts";
 import { startExit } from "./hand-over/exit.ts";
 import { HeldFailures } from "./hand-over/held-failures.ts";
-import { JobDrain, tasksStopMsMax } from "./hand-over/job-drain.ts";
+import { JobDrain } from "./hand-over/job-drain.ts";
 import { type ExitHook, onProcessEnd } from "./hand-over/process-end.ts";
 import { startTakeOver } from "./hand-over/take-over.ts";
 import { skipPreloadsInTasks } from "./offline/task-thread.ts";
@@ -69,6 +69,7 @@ export class AutoProcess implements ExitHook {
     this.#log = loggerOf(config.options.log);
     this.#runner = new InstanceRunner(config, {
       openTasks: () => (this.isClosing || this.#isDraining ? null : this.#runningTasks()),
+      hasCutJobs: () => this.#jobs?.hasCut === true,
       holdFailures: (released) => this.#holdFailures(released),
     });
     onAbort(this.#runner.replaced, () => leaseFiles?.abandon());
@@ -175,12 +176,6 @@ export class AutoProcess implements ExitHook {
     return this.#config.backups?.restore === true || this.#config.isThrowaway === true;
   }
 
-  /** After a wait for jobs, the tasks get only what is left of it. */
-  get #tasksStopMsMax(): number {
-    const leftMs = this.#jobs?.hasCut === true ? 0 : this.#runner.msUntilDrainEnd;
-    return Math.min(this.#runner.waitMsMax(tasksStopMsMax), Math.max(leftMs, lastStepMsOf(this.#config.graceMs)));
-  }
-
   /** A signal that ends the process holds them for good. */
   #holdFailures(released: Promise<void>): void {
     if (!this.#isEnding) this.#failures.holdUntil(released);
@@ -190,12 +185,15 @@ export class AutoProcess implements ExitHook {
     const runner = this.#runner;
     const { graceMs, isAlone = false } = this.#config;
     const { runtime } = internalsOf(client);
-    setDrainOf(client, (usualMs) => runner.startDrain(usualMs));
+    setDrainOf(client, (usualMs) => {
+      runner.notify({ kind: "startPeriod" });
+      return Math.min(usualMs, runner.deadlines.frameworkMs);
+    });
     this.#runningTasks = () => [...runningJobsOf(client), ...runtime.labels];
     const startHandOver = (): number => {
       runner.notify({ kind: "draining" });
       runner.instance?.markDraining(true);
-      return runner.msUntilDrainEnd;
+      return runner.deadlines.jobsMs;
     };
     const onEnd = (): void => runner.instance?.markDraining(false);
     this.#jobs = new JobDrain(runtime, { graceMs, isAlone, startHandOver, onEnd, log: loggerOf(this.#write) });
@@ -270,7 +268,7 @@ export class AutoProcess implements ExitHook {
     this.#runner.notify({ kind: "closing" });
     if (drained !== null) await drained;
     if (client !== undefined) {
-      await sleep(this.#tasksStopMsMax, undefined, { until: internalsOf(client).runtime.stopAll() });
+      await sleep(this.#runner.deadlines.tasksMs, undefined, { until: internalsOf(client).runtime.stopAll() });
       this.#jobs?.warnOfIgnoredDrain();
       await this.#runner.awaitNode();
     }

@@ -33,7 +33,8 @@ import type { DepartingNode } from "./decide/departure.ts";
 import { type InstanceOptions, type InstanceRecord } from "./decide/types.ts";
 import { type InstanceDirectory, type Owner } from "./directory.ts";
 import { type PeerList } from "./discovery.ts";
-import type { Ending, LeaveLimits } from "./hand-over/ending.ts";
+import type { Deadlines } from "./hand-over/deadlines.ts";
+import type { Ending } from "./hand-over/ending.ts";
 import type { ExitShipper } from "./hand-over/exit-shipping.ts";
 import { leave, pollOthers } from "./hand-over/leave.ts";
 import { toPortable } from "./hand-over/portable.ts";
@@ -89,10 +90,8 @@ export interface InstanceConfig {
   /** When `auto` was called and when it resolved, by the wall clock. A process that takes over has resolved before. */
   readonly startedAtMs: number;
   readonly readyAtMs: number | null;
-  /** How long a wait for the node's removal may take, if it starts now. */
-  readonly leaveLimits: () => LeaveLimits;
-  /** How long the node may wait for its open requests, if it stops now. */
-  readonly requestsMsMax: () => number;
+  /** How long each step of a stop may take, if it starts now. */
+  readonly deadlines: () => Deadlines;
   /** Whether the instance ends because the kill is near. It then does not try to leave. */
   readonly isSuspended: () => boolean;
   /** Called once, when `auto` may resolve. */
@@ -134,7 +133,7 @@ export class Instance {
       environment: { ...environment, localToken: local.token },
       options,
       standbysMax: config.cluster.standbys,
-      successorWaitMs: () => config.leaveLimits().extendedMsMax,
+      successorWaitMs: () => config.deadlines().leave.extendedMsMax,
       urlOf: (address) => this.#polls.urlOf(address),
       peerUrls: () => this.#urlsOf(peerAddresses(this.#state)),
       pauseMs: () => observationPauseMsOf(this.#state, realClock.monotonic()),
@@ -204,7 +203,7 @@ export class Instance {
       this.#backups?.stop();
       this.#polls.close();
       await this.#server.close();
-      await this.#node?.stop(this.#config.requestsMsMax());
+      await this.#node?.stop(this.#config.deadlines().requestsMs);
     }
   }
 
@@ -235,7 +234,7 @@ export class Instance {
     const interim = this.#interimBackup();
     return {
       departing,
-      limits: this.#config.leaveLimits(),
+      limits: this.#config.deadlines().leave,
       interim: interim && toPortable(interim),
       contact,
       polls: currentPolls(this.#state),
@@ -470,7 +469,7 @@ export class Instance {
         if (this.#config.backups?.continuous) node?.running?.counters.set("backupContinuous", 1);
         break;
       case "stopNode":
-        await node?.stop(this.#config.requestsMsMax(), () => this.#onDrained());
+        await node?.stop(this.#config.deadlines().requestsMs, () => this.#onDrained());
         break;
       case "removeFiles":
         await removeDurably(task.path);
@@ -500,7 +499,7 @@ export class Instance {
     return await leave(departing, {
       node,
       siblings,
-      limits: this.#config.leaveLimits(),
+      limits: this.#config.deadlines().leave,
       saveBackup: (signal) => this.saveInterimBackup(signal),
       saveBeforePassingOn: interim === null ? undefined : (msMax) => saveBeforePassingOn(interim, msMax, this.#log),
       poll: () => pollOthers(list, this.#polls, ownProcess(this.#state)),

@@ -16,7 +16,6 @@ import { removeLocalEndpoint } from "../cluster/host/local-access.ts";
 import { NodeCredentials } from "../cluster/host/node-credentials.ts";
 import { isTestRunner } from "../cluster/host/process.ts";
 import { requireSyncAllowed } from "../cluster/host/runtime.ts";
-import { leaveMsMax } from "../cluster/options/defaults.ts";
 import type { NodeOptions } from "../cluster/options/options.ts";
 import { loadLevel } from "../cluster/package-files.ts";
 import type { NodeEnvironment } from "../cluster/start-node-in.ts";
@@ -29,17 +28,16 @@ import { seriesOf } from "./decide/backup-name.ts";
 import { emptyRecord } from "./decide/types.ts";
 import type { InstanceDirectory, Owner } from "./directory.ts";
 import { PeerList } from "./discovery.ts";
-import { drainMsMax, type FinalOutcome, type StopTime, waitMsMax } from "./hand-over/ending.ts";
+import type { Deadlines, StopTime } from "./hand-over/deadlines.ts";
+import type { FinalOutcome } from "./hand-over/ending.ts";
 import type { ExitShipper } from "./hand-over/exit-shipping.ts";
 import { keepPortable } from "./hand-over/portable.ts";
 import { Siblings } from "./hand-over/siblings.ts";
 import {
+  deadlinesAt,
   isSuspended,
-  leaveLimitsAt,
-  msUntilDrainEnd,
   needsBackup,
   newStop,
-  requestsMsMaxAt,
   type StopContext,
   type StopEffect,
   type StopInput,
@@ -56,8 +54,6 @@ import { isReady } from "./setup/owner-probes.ts";
 
 const retryMs = 200;
 const conflictsMax = 8;
-/** How long a process that stops waits for its directory's node to start, so that the node can hand over. */
-export const takeOverMsMax: number = leaveMsMax;
 
 export interface RunnerConfig
   extends Pick<
@@ -89,8 +85,9 @@ export interface Resumed {
   readonly backup: FinalOutcome;
 }
 
-/** What a suspension needs from the process that has the client. */
+/** What a stop needs from the process that has the client. */
 export interface RunnerHost extends Pick<StopContext, "openTasks"> {
+  readonly hasCutJobs: () => boolean;
   readonly holdFailures: (released: Promise<void>) => void;
 }
 
@@ -147,9 +144,9 @@ export class InstanceRunner {
     return this.replaced.aborted ? null : this.#instance;
   }
 
-  /** How long the stop may still wait for the workers' jobs; Infinity unless it does so. */
-  get msUntilDrainEnd(): number {
-    return msUntilDrainEnd(this.#stopState, this.#stopContext);
+  /** How long each step of a stop may take, if it starts now. */
+  get deadlines(): Deadlines {
+    return deadlinesAt(this.#stopState, this.#stopContext);
   }
 
   /** A final backup that has not ended counts as failed. */
@@ -188,6 +185,7 @@ export class InstanceRunner {
       isOwner: this.#isOwner && !this.replaced.aborted,
       mayVote: this.#instance?.mayVote ?? true,
       backupMs: this.#lastInstance?.backupMs ?? 0,
+      hasCutJobs: this.#host?.hasCutJobs() ?? false,
       isPassedOn: () => this.siblings.isPassedOn,
       openTasks: () => this.#host?.openTasks() ?? null,
     };
@@ -223,17 +221,6 @@ export class InstanceRunner {
   notify(input: StopInput): void {
     // Only the program's `log` can throw.
     this.#step(input).catch(() => undefined);
-  }
-
-  /** The limit of a wait that comes before the final backup. */
-  waitMsMax(usualMs: number): number {
-    return waitMsMax(usualMs, this.#stopState.plan, Date.now());
-  }
-
-  /** Starts the grace period, and returns the limit of a wait for the app's own work. */
-  startDrain(usualMs: number): number {
-    this.notify({ kind: "startPeriod" });
-    return drainMsMax(usualMs, this.#stopState.plan, Date.now());
   }
 
   /** The backup that is due once the node has stopped; null if none is. `outcome` is that of a hand-over on a thread. */
@@ -283,7 +270,7 @@ export class InstanceRunner {
   /** Waits while this process takes over, so that the node can then hand its vote over. */
   async awaitNode(): Promise<void> {
     this.siblings.withdraw();
-    const waitMs = this.waitMsMax(takeOverMsMax);
+    const waitMs = this.deadlines.takeOverMs;
     const deadlineMs = realClock.monotonic() + waitMs;
     while (this.isTakingOver && realClock.monotonic() < deadlineMs) await sleep(retryMs / 10);
     if (!this.isTakingOver) return;
@@ -507,8 +494,7 @@ export class InstanceRunner {
       startedAtMs,
       readyAtMs: this.#readyAtMs,
       onReady: this.#ready.resolve,
-      leaveLimits: () => leaveLimitsAt(this.#stopState, this.#stopContext),
-      requestsMsMax: () => requestsMsMaxAt(this.#stopState, this.#stopContext),
+      deadlines: () => this.deadlines,
       isSuspended: () => isSuspended(this.#stopState),
     });
     this.#lastInstance = this.#instance;

@@ -21,13 +21,8 @@ import type { ClusterSecret } from "../../base/tls/cluster-secret.ts";
 import { finalBackupMsMax } from "../../cluster/options/defaults.ts";
 import type { Series } from "../decide/backup-name.ts";
 import { InstanceDirectory } from "../directory.ts";
-import {
-  type FinalOutcome,
-  msUntilKill,
-  type StopTime,
-  stillSavingMs,
-  stillSavingPrefix,
-} from "../hand-over/ending.ts";
+import { msUntilKill, type StopTime } from "../hand-over/deadlines.ts";
+import { type FinalOutcome, stillSavingMs, stillSavingPrefix } from "../hand-over/ending.ts";
 import { withKeepAlive } from "../hand-over/with-keep-alive.ts";
 import { type FinalFile, saveFinalFile } from "../offline/thread.ts";
 import { leaveDeletedDirectory } from "../offline/working-directory.ts";

@@ -4,20 +4,13 @@
  *
  * If all instances stop together, no voter can leave. So a draining instance shows `isDraining`, and a closing voter
  * without which the majority would end keeps running, within the limits of its wait for a successor.
- *
- * The wait for jobs ends after half of the grace period. So does the voter's wait for a successor, if a final backup
- * follows. Later steps, such as returning the items of jobs that were cut, each get a twentieth of the period, and at
- * most a second.
  */
 
 import { sleep } from "../../base/async/timer.ts";
 import type { Logger } from "../../base/logger.ts";
 import type { DrainingWorker, TaskRuntime } from "../../client/tasks/runtime.ts";
-import { lastStepMsOf } from "./ending.ts";
+import { lastStepMsOf, tasksStopMsMax } from "./deadlines.ts";
 import { listNames } from "./stop.ts";
-
-/** How long a stop waits for tasks whose `run` ignores its signal. Their turns then end with their leases. */
-export const tasksStopMsMax = 10_000;
 
 export interface DrainConfig {
   /** Undefined without `grace`. */

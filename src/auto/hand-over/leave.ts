@@ -21,7 +21,7 @@ import {
 } from "../loop/leaving.ts";
 import { type OwnProcess, surveyedPolls } from "../loop/poll-book.ts";
 import type { Polls } from "../polls.ts";
-import type { LeaveLimits } from "./ending.ts";
+import type { LeaveLimits } from "./deadlines.ts";
 import type { Siblings } from "./siblings.ts";
 
 /** How long an aborted backup may take to remove its unfinished file. */

@@ -16,7 +16,7 @@ import { type DnsSource, PeerList } from "../discovery.ts";
 import { type LeaveOutcome } from "../loop/leaving.ts";
 import { type OwnProcess } from "../loop/poll-book.ts";
 import { Polls } from "../polls.ts";
-import type { LeaveLimits } from "./ending.ts";
+import type { LeaveLimits } from "./deadlines.ts";
 import { type LeaveDependencies, leave, pollOthers } from "./leave.ts";
 import { fromPortable, type Portable } from "./portable.ts";
 import { Siblings } from "./siblings.ts";

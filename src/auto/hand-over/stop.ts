@@ -2,7 +2,12 @@
  * @module
  * The order of a stop, as a pure step function: when the instance leaves, when its node stops, and when the final backup
  * is saved. If an app with `restore` does not close in time, the instance is suspended, so that the backup precedes the
- * kill. `InstanceRunner` and the simulations both perform the effects.
+ * kill. `deadlines.ts` has the time of each step. `InstanceRunner` and the simulations both perform the effects.
+ *
+ * An app that survives SIGTERM sends `stopRequested`, and its node starts to leave. `close()` then sends `closing`, and
+ * `draining` if jobs run. It waits for the jobs, the tasks and a node that still starts, and sends `stop`. The instance
+ * waits for its removal, stops its node, and ends. On `idle`, a voter that has not left saves the final backup. A signal
+ * without a listener waits for the jobs too. Threads then leave and save, as at an exit, while the main thread blocks.
  *
  * The process keeps the directory's lock until the period ends. Other processes on the directory that have received the
  * signal are suspended in the last quarter of their period, and so do not take the lock. The exception is a process on
@@ -22,20 +27,15 @@
  * started process, such as a worker that pm2 has replaced, can take the directory once the period has ended.
  */
 
-import { leaveMsMax } from "../../cluster/options/defaults.ts";
 import {
-  type Ending,
-  type FinalOutcome,
-  isFinalBackupDue,
-  type LeaveLimits,
-  lastStepMsOf,
-  leaveLimitsOf,
+  type Deadlines,
+  deadlinesOf,
   msUntilKill,
-  type StopPlan,
-  stopMs,
-  waitMsMax,
+  type StopProgress,
+  type StopTime,
   withStopRequest,
-} from "./ending.ts";
+} from "./deadlines.ts";
+import { type Ending, type FinalOutcome, isFinalBackupDue } from "./ending.ts";
 
 const checkMs = 100;
 /** When the warning comes without `grace`. */
@@ -52,9 +52,9 @@ const lateKillMs = 300_000;
  * stall's end. So for the backup's retries and the end of the suspension, the period starts when the listener runs.
  */
 const ticksPerPeriod = 40;
-/** Unlike a periodic backup, a final one first stops the node, replays its log, and writes a local file. */
-const finalCostFactor = 2;
 const listedNamesMax = 10;
+
+export type StopPlan = StopTime & { readonly restore: boolean };
 
 /** A grace period by the monotonic clock. Without `grace`, it never ends. */
 interface Period {
@@ -88,13 +88,11 @@ export interface StopState {
   lateMs: number;
 }
 
-export interface StopContext extends Omit<Ending, "restore"> {
+export interface StopContext
+  extends Omit<Ending, "restore">,
+    Pick<StopProgress, "mayVote" | "backupMs" | "hasCutJobs"> {
   readonly nowMs: number;
   readonly wallMs: number;
-  /** Whether the directory may hold a voter, even one that does not run. */
-  readonly mayVote: boolean;
-  /** How long the slowest of the recent backups took; 0 if there was none. */
-  readonly backupMs: number;
   /** Whether the directory's last owner relies on another process to start the node. */
   readonly isPassedOn: () => boolean;
   /** The names of the tasks that still run. Null if the app has called `close()`. */
@@ -161,7 +159,8 @@ export function stepStop(state: StopState, input: StopInput, context: StopContex
     case "draining":
       startPeriod(state, context);
       expectKill(state, context);
-      if (input.kind === "draining") state.drainEndMs = halfTimeMsOf(state, context);
+      if (input.kind === "draining")
+        state.drainEndMs = context.nowMs + deadlinesAt({ ...state, drainEndMs: null }, context).jobsMs;
       if (state.mode !== "staying") return [];
       state.mode = "closing";
       return [{ kind: "markClosing" }, { kind: "startLeaving" }];
@@ -195,51 +194,23 @@ export function isSuspended({ phase }: StopState): boolean {
   return phase !== "running";
 }
 
-/** How long a wait for the node's removal may take, if it starts now. */
-export function leaveLimitsAt(state: StopState, context: StopContext): LeaveLimits {
-  const backupInMs = context.mayVote ? msUntilBackup(state, context) : undefined;
-  const limits = leaveLimitsOf(leaveMsMax, state.plan, context.wallMs, backupInMs);
-  if (state.drainEndMs === null) return limits;
-  // The hand-over has run beside the jobs, so it ends when it would have without them.
-  const { restore, graceMs = 0 } = state.plan;
-  const laterMs = restore && context.mayVote ? 0 : Math.max(0, graceMs / 2 - stopMs);
-  const msMax = Math.max(lastStepMsOf(graceMs), msUntilDrainEnd(state, context) + laterMs);
-  return {
-    ...limits,
-    waitMsMax: Math.min(limits.waitMsMax, msMax),
-    extendedMsMax: Math.min(limits.extendedMsMax, msMax),
-    passOnMsMax: limits.waitMsMax,
-  };
-}
-
-/** Infinity unless the stop waits for the workers' jobs. */
-export function msUntilDrainEnd({ drainEndMs }: StopState, { nowMs }: StopContext): number {
-  return Math.max(0, Math.floor((drainEndMs ?? Number.POSITIVE_INFINITY) - nowMs));
-}
-
-/** When half of the grace period has passed. The period of a signal that was delayed has started earlier. */
-function halfTimeMsOf({ plan, period }: StopState, { nowMs, wallMs }: StopContext): number {
-  const killAtMs = period?.killAtMs ?? nowMs + (msUntilKill(plan, wallMs) ?? 0);
-  return killAtMs - (plan.graceMs ?? 0) / 2;
-}
-
-/** How long a node that stops now may wait for its open requests. Infinity leaves that to the node. */
-export function requestsMsMaxAt(state: StopState, context: StopContext): number {
-  const unlimited = Number.POSITIVE_INFINITY;
-  if (state.mode === "staying" || !context.mayVote || !needsBackup(state, context)) return unlimited;
-  if (isSuspended(state)) return 0;
-  return Math.min(waitMsMax(unlimited, state.plan, context.wallMs), msUntilBackup(state, context));
-}
-
-/**
- * The time until the final backup has to start. Infinity unless a kill is expected at a known time. The instance
- * reserves twice the duration of its slowest recent backup, but at least a quarter and at most half of the grace
- * period. A voter's waits for a successor and for open requests also end when only the reserved time is left.
- */
-function msUntilBackup({ plan: { graceMs }, period }: StopState, { nowMs, backupMs }: StopContext): number {
-  if (graceMs === undefined || period === null) return Number.POSITIVE_INFINITY;
-  const reservedMs = Math.min(Math.max(graceMs / 4, finalCostFactor * backupMs), graceMs / 2);
-  return Math.max(0, Math.ceil(period.killAtMs - nowMs - reservedMs));
+/** The deadlines from now on. Both clocks end here: the wall clock of the plan, and the monotonic one of the period. */
+export function deadlinesAt(state: StopState, context: StopContext): Deadlines {
+  const { plan, period, drainEndMs } = state;
+  const { nowMs, wallMs, mayVote, backupMs, hasCutJobs } = context;
+  const savesNothing = state.mode === "staying" || !mayVote || !needsBackup(state, context);
+  const urgency = isSuspended(state) ? "urgent" : "due";
+  return deadlinesOf({
+    graceMs: plan.graceMs,
+    restore: plan.restore,
+    remainingMs: msUntilKill(plan, wallMs),
+    earliestKillMs: period === null ? null : period.killAtMs - nowMs,
+    jobsLeftMs: drainEndMs === null ? null : drainEndMs - nowMs,
+    hasCutJobs,
+    mayVote,
+    backupMs,
+    finalBackup: savesNothing ? "none" : urgency,
+  });
 }
 
 function startPeriod(state: StopState, { wallMs }: StopContext): void {
@@ -271,7 +242,7 @@ function onTick(state: StopState, context: StopContext): readonly StopEffect[] {
   if (state.period === null || state.mode === "stopped" || isSuspended(state) || state.isCheckingSiblings) return [];
   if (nowMs >= state.period.expiresAtMs) state.period = null;
   const hasGrace = state.plan.graceMs !== undefined;
-  if (hasGrace && msUntilBackup(state, context) > 0) return [];
+  if (hasGrace && deadlinesAt(state, context).finalBackupMs > 0) return [];
   // Another process runs the node, and this one would start it again after that process's final backup.
   if (!context.isOwner) return hasGrace && !context.isPassedOn() ? [suspend(state)] : [];
   state.isCheckingSiblings = context.mayVote && needsBackup(state, context);

@@ -7,7 +7,8 @@
 import { type LogLevel } from "../../base/logger.ts";
 import { type DepartingNode, Departure, type DepartureView } from "../decide/departure.ts";
 import type { Poll } from "../decide/types.ts";
-import { type LeaveLimits, stillWaitingPrefix } from "../hand-over/ending.ts";
+import type { LeaveLimits } from "../hand-over/deadlines.ts";
+import { stillWaitingPrefix } from "../hand-over/ending.ts";
 
 const checkMs = 100;
 /** Once the removal is requested. All voters may be leaving at once, and their polls must not slow the leader down. */

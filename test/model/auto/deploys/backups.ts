@@ -13,7 +13,8 @@ import { type FinalMarkers, markersBefore } from "../../../../src/auto/backups/s
 import type { BackupsConfig, BackupsInput, StoreEffect } from "../../../../src/auto/backups/state.ts";
 import { type BackupFacts, formatBackupName, seriesOf, shortHash } from "../../../../src/auto/decide/backup-name.ts";
 import type { LogPosition } from "../../../../src/auto/decide/types.ts";
-import { type FinalOutcome, msUntilKill, type StopTime } from "../../../../src/auto/hand-over/ending.ts";
+import { msUntilKill, type StopTime } from "../../../../src/auto/hand-over/deadlines.ts";
+import type { FinalOutcome } from "../../../../src/auto/hand-over/ending.ts";
 import { type ChangesHost, fold, ship } from "./changes.ts";
 import type { Core } from "./cores.ts";
 import type { Contents, Sender, StoredBackup } from "./store.ts";

@@ -5,7 +5,7 @@
 
 import type { DepartingNode } from "../../../../src/auto/decide/departure.ts";
 import type { Poll } from "../../../../src/auto/decide/types.ts";
-import type { LeaveLimits } from "../../../../src/auto/hand-over/ending.ts";
+import type { LeaveLimits } from "../../../../src/auto/hand-over/deadlines.ts";
 import {
   type LeaveOutcome,
   type LeavingInput,

@@ -9,7 +9,7 @@ import type { DepartingNode } from "../../../../src/auto/decide/departure.ts";
 import { emptyRecord, type InstanceStatus } from "../../../../src/auto/decide/types.ts";
 import { restoredLine } from "../../../../src/auto/founding-line.ts";
 import type { FinalOutcome } from "../../../../src/auto/hand-over/ending.ts";
-import { isSuspended, leaveLimitsAt, needsBackup, requestsMsMaxAt } from "../../../../src/auto/hand-over/stop.ts";
+import { isSuspended, needsBackup } from "../../../../src/auto/hand-over/stop.ts";
 import { finalMarkers } from "../../../../src/auto/loop/backups.ts";
 import { mayVote, slowestBackupMs } from "../../../../src/auto/loop/closing.ts";
 import type { FinishedTask, LoopEffect, LoopInput, LoopTask } from "../../../../src/auto/loop/effects.ts";
@@ -490,10 +490,7 @@ export class Host {
   /** The node still acknowledges writes meanwhile. */
   *#drainNode(): Work<void> {
     const { hasOpenRequest, nodeStopMs } = this.#world.plan;
-    const requestsMs = Math.min(
-      hasOpenRequest ? openRequestMs : 0,
-      requestsMsMaxAt(this.stop.state, this.stop.context),
-    );
+    const requestsMs = Math.min(hasOpenRequest ? openRequestMs : 0, this.stop.deadlines.requestsMs);
     yield* pause(this.#world, requestsMs + nodeStopMs);
   }
 
@@ -545,7 +542,7 @@ export class Host {
       network: this.#network,
       own: ownProcess(this.state),
       observe,
-      limits: leaveLimitsAt(this.stop.state, this.stop.context),
+      limits: this.stop.deadlines.leave,
       startBackup: (sender) => backups === null || this.#interims.add(backups.saveInterim(sender)),
       log: (line) => this.#log(line),
     });

@@ -3,12 +3,15 @@
  * Performs the effects of `stepStop` for a simulated process, which has no siblings.
  */
 
-import type { FinalOutcome, StopPlan } from "../../../../src/auto/hand-over/ending.ts";
+import type { Deadlines } from "../../../../src/auto/hand-over/deadlines.ts";
+import type { FinalOutcome } from "../../../../src/auto/hand-over/ending.ts";
 import {
+  deadlinesAt,
   newStop,
   type StopContext,
   type StopEffect,
   type StopInput,
+  type StopPlan,
   type StopState,
   stepStop,
 } from "../../../../src/auto/hand-over/stop.ts";
@@ -16,7 +19,7 @@ import type { LogEffect } from "../../../../src/auto/loop/leaving.ts";
 import type { Work } from "./world.ts";
 
 export interface StoppedHost {
-  readonly context: () => Omit<StopContext, "isOwner" | "isPassedOn" | "openTasks">;
+  readonly context: () => Omit<StopContext, "isOwner" | "hasCutJobs" | "isPassedOn" | "openTasks">;
   readonly markClosing: () => void;
   readonly startLeaving: () => void;
   readonly endLoop: () => void;
@@ -37,7 +40,11 @@ export class SimStop {
   }
 
   get context(): StopContext {
-    return { ...this.#host.context(), isOwner: true, isPassedOn: () => false, openTasks: () => [] };
+    return { ...this.#host.context(), isOwner: true, hasCutJobs: false, isPassedOn: () => false, openTasks: () => [] };
+  }
+
+  get deadlines(): Deadlines {
+    return deadlinesAt(this.state, this.context);
   }
 
   step(input: StopInput): void {

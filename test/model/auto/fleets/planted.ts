@@ -152,9 +152,9 @@ export const fleetsBugs: readonly FleetsBug[] = [
   },
   {
     name: "the final backup comes only after the whole wait",
-    file: `${auto}/hand-over/ending`,
-    text: "Math.min(usualMs, Math.floor(remainingMs / 2))",
-    replacement: "usualMs",
+    file: `${auto}/hand-over/deadlines`,
+    text: "Math.floor(remainingMs / 2)",
+    replacement: "unlimited",
     only: "a final backup is saved",
     plan: { ...one, hasGrace: true, graceMs: 10_000, stories: ["stuckNewcomer"] },
     seed: 1,

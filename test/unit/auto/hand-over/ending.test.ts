@@ -1,12 +1,5 @@
 import { expect } from "chai";
-import {
-  drainMsMax,
-  isFinalBackupDue,
-  leaveLimitsOf,
-  msUntilKill,
-  waitMsMax,
-  withStopRequest,
-} from "../../../../src/auto/hand-over/ending.ts";
+import { isFinalBackupDue } from "../../../../src/auto/hand-over/ending.ts";
 import {
   cancellingSignals,
   noSignal,
@@ -15,47 +8,6 @@ import {
   type StopSignal,
   stepSignal,
 } from "../../../../src/auto/hand-over/signals.ts";
-
-describe("the grace period", () => {
-  const time = { graceMs: 10_000, stopAtMs: 1_000, restore: true };
-
-  it("starts at the first request to stop", () => {
-    const first = withStopRequest({ graceMs: 10_000, stopAtMs: null }, 1_000);
-    expect(msUntilKill(withStopRequest(first, 4_000), 5_000)).to.equal(6_000);
-  });
-
-  it("starts again if the process has outlived it, or the clock was set back", () => {
-    expect([msUntilKill(time, 11_000), msUntilKill(time, 0)]).to.eql([10_000, 10_000]);
-  });
-
-  it("ends the wait for a successor when the final backup has to start", () => {
-    expect(leaveLimitsOf(20_000, time, 8_000)).to.include({ waitMsMax: 1_500, extendedMsMax: 1_500 });
-    expect(leaveLimitsOf(20_000, time, 8_000, 500)).to.include({ waitMsMax: 500, extendedMsMax: 500 });
-  });
-
-  it("gives a wait half of what remains, and never more than usual", () => {
-    const waits = [waitMsMax(20_000, time, 1_000), waitMsMax(20_000, time, 9_000), waitMsMax(3_000, time, 1_000)];
-    expect(waits).to.eql([5_000, 1_000, 3_000]);
-  });
-
-  it("gives the app's own work a quarter of what remains, with or without a final backup", () => {
-    for (const restore of [true, false]) {
-      const waits = [1_000, 7_000].map((wallMs) => drainMsMax(10_000, { ...time, restore }, wallMs));
-      expect(waits).to.eql([2_500, 1_000]);
-    }
-    expect(drainMsMax(10_000, { ...time, graceMs: 60_000 }, 1_000)).to.equal(10_000);
-  });
-
-  it("gives that work 2 s before a final backup if it is unknown, and else the usual time", () => {
-    const waits = [true, false].map((restore) => drainMsMax(10_000, { ...time, graceMs: undefined, restore }, 1_000));
-    expect(waits).to.eql([2_000, 10_000]);
-  });
-
-  it("shortens no wait without grace or without restore", () => {
-    for (const change of [{ graceMs: undefined }, { restore: false }])
-      expect(waitMsMax(20_000, { ...time, ...change }, 1_000)).to.equal(20_000);
-  });
-});
 
 describe("a final backup", () => {
   it("is due for the directory's owner with restore, unless it has handed over or is a copy", () => {

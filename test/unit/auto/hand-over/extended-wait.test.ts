@@ -2,7 +2,7 @@ import { expect } from "chai";
 import { publishCounters } from "../../../../src/actors/raft/report/publish.ts";
 import { createCounterMemory, SharedCounters } from "../../../../src/actors/runtime/shared-counters.ts";
 import type { Poll } from "../../../../src/auto/decide/types.ts";
-import { leaveLimitsOf, stillWaitingPrefix } from "../../../../src/auto/hand-over/ending.ts";
+import { stillWaitingPrefix } from "../../../../src/auto/hand-over/ending.ts";
 import { awaitsSnapshot } from "../../../../src/auto/hosted-node.ts";
 import { type LogEffect, newLeaving, stepLeaving } from "../../../../src/auto/loop/leaving.ts";
 import { newPollBook, pollsOf, recordSilence } from "../../../../src/auto/loop/poll-book.ts";
@@ -11,6 +11,7 @@ import { unobserved } from "../../../../src/cluster/join/observation.ts";
 import { emptyConfiguration } from "../../../../src/raft/types.ts";
 import { SteppedRaft, snapshotAt } from "../../../support/actors/stepped-raft.ts";
 import { addressesOf, down, hosting, ours, peer } from "../fixtures.ts";
+import { deadlinesAfter } from "./timeline.ts";
 
 const three = [1, 2, 3];
 const member = { role: "voter", healthy: true, leaving: false } as const;
@@ -39,7 +40,7 @@ function waitFor(
   graceMs: number | undefined,
   restore = false,
 ): { end: number; reminders: number[]; log: string } {
-  const limits = leaveLimitsOf(20_000, { graceMs, stopAtMs: 0, restore }, 0);
+  const limits = deadlinesAfter(0, { graceMs, restore }).leave;
   const state = newLeaving({ ...node, usesDns: false, polls: others(-1) }, limits);
   const reminders: number[] = [];
   const logged: LogEffect[] = [];

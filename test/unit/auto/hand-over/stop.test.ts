@@ -1,14 +1,13 @@
 import { expect } from "chai";
-import type { FinalOutcome, StopPlan } from "../../../../src/auto/hand-over/ending.ts";
+import type { FinalOutcome } from "../../../../src/auto/hand-over/ending.ts";
 import {
+  deadlinesAt,
   isSuspended,
-  leaveLimitsAt,
-  msUntilDrainEnd,
   newStop,
-  requestsMsMaxAt,
   type StopContext,
   type StopEffect,
   type StopInput,
+  type StopPlan,
   type StopState,
   stepStop,
 } from "../../../../src/auto/hand-over/stop.ts";
@@ -31,7 +30,7 @@ class Rig {
 
   get context(): StopContext {
     const { nowMs } = this;
-    const voter = { isOwner: true, isHandedOver: false, isCopy: false, mayVote: true, backupMs: 0 };
+    const voter = { isOwner: true, isHandedOver: false, isCopy: false, mayVote: true, backupMs: 0, hasCutJobs: false };
     return { ...voter, nowMs, wallMs: nowMs, isPassedOn: () => false, openTasks: () => ["a", "b", "a"], ...this.facts };
   }
 
@@ -178,7 +177,7 @@ describe("the step of a stop", () => {
   });
 
   describe("with a wait for the workers' jobs", () => {
-    const drainMsOf = ({ state, context }: Rig): number => msUntilDrainEnd(state, context);
+    const drainMsOf = ({ state, context }: Rig): number => deadlinesAt(state, context).jobsMs;
 
     it("starts to leave at once, and only once", () => {
       expect(new Rig().step({ kind: "draining" }).timesOf("startLeaving")).to.eql([0]);
@@ -188,7 +187,7 @@ describe("the step of a stop", () => {
     for (const restore of [true, false]) {
       it(`ends it half of the period after the first signal, with restore: ${restore}`, () => {
         const rig = new Rig({}, { restore }).signal().runTo(3_000);
-        expect(drainMsOf(rig)).to.equal(Number.POSITIVE_INFINITY);
+        expect(rig.state.drainEndMs).to.equal(null);
         expect(drainMsOf(rig.signal().step({ kind: "draining" }))).to.equal(7_000);
         expect(drainMsOf(rig.runTo(12_000))).to.equal(0);
       });
@@ -203,7 +202,7 @@ describe("the step of a stop", () => {
     it("counts it towards the wait for a successor, but not against the backup before a sibling takes over", () => {
       const limitsAt = (ms: number, restore: boolean) => {
         const { state, context } = new Rig({}, { restore }).step({ kind: "draining" }).runTo(ms);
-        return leaveLimitsAt(state, context);
+        return deadlinesAt(state, context).leave;
       };
       expect(limitsAt(4_000, true)).to.include({ waitMsMax: 6_000, extendedMsMax: 6_000 });
       expect(limitsAt(10_000, true)).to.include({ waitMsMax: 1_000, extendedMsMax: 1_000, passOnMsMax: 5_000 });
@@ -214,8 +213,8 @@ describe("the step of a stop", () => {
   it("keeps the reserved time from the waits for a successor and for open requests", () => {
     const rig = new Rig();
     const limits = (): number[] => [
-      leaveLimitsAt(rig.state, rig.context).extendedMsMax,
-      requestsMsMaxAt(rig.state, rig.context),
+      deadlinesAt(rig.state, rig.context).leave.extendedMsMax,
+      deadlinesAt(rig.state, rig.context).requestsMs,
     ];
     expect(limits()[1]).to.equal(Number.POSITIVE_INFINITY);
     rig.signal();
@@ -235,7 +234,10 @@ describe("the step of a stop", () => {
   ] as const) {
     it(`neither suspends nor cuts off requests ${title}`, () => {
       const rig = new Rig(facts, plan).signal().runTo(30_000);
-      expect([rig.timesOf("suspend"), requestsMsMaxAt(rig.state, rig.context)]).to.eql([[], Number.POSITIVE_INFINITY]);
+      expect([rig.timesOf("suspend"), deadlinesAt(rig.state, rig.context).requestsMs]).to.eql([
+        [],
+        Number.POSITIVE_INFINITY,
+      ]);
     });
   }
 
