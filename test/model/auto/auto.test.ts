@@ -56,7 +56,9 @@ describe("simulated instances of auto", function () {
   });
 
   it("keep the disk of a voter whose abandoned founding another may still promise", () => {
-    expect(simulate(662_531_110).recoveryMs).to.be.a("number");
+    const { recoveryMs, abandoned } = simulate(662_531_110);
+    expect(abandoned).to.be.above(0);
+    expect(recoveryMs).to.be.a("number");
   });
 
   it("found a cluster of three within 0.7 s of simulated time after the list is stable", () => {

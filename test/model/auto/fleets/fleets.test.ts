@@ -6,6 +6,16 @@ import { changesBugs } from "./planted-changes.ts";
 import { type FleetsResult, simulateFleets } from "./simulation.ts";
 
 const seeds = 30;
+/** The only instance waits for an open request, and is killed meanwhile. */
+const killedEarly = {
+  hasOpenRequest: true,
+  hasGrace: false,
+  graceMs: 2_000,
+  endings: ["close"],
+  faultRate: 0,
+  replicas: 1,
+  stories: ["redeploy"],
+} as const;
 
 /** Runs seeds from `first` on, until the log of one matches. Any change of timing gives each seed another course. */
 function runUntilLogged(pattern: RegExp, plan: Partial<FleetsPlan>, first: number): FleetsResult {
@@ -51,12 +61,13 @@ describe("simulated fleets on one destination", function () {
   });
 
   it("report the loss if, without `grace`, the kill comes during the wait for an open request", () => {
-    expect(simulateFleets(841_405, { continuous: false }).violation).to.equal(null);
+    const plan = { ...killedEarly, continuous: false } as const;
+    const reported = /stops: close\n(?:(?!ends its final backup).)*is killed.*writes since \S+ may be gone/s;
+    expect(runUntilLogged(reported, plan, 1).counts.lost).to.be.above(0);
   });
 
   it("lose only the last second in that case with continuous backup", () => {
-    const early = { hasOpenRequest: true, hasGrace: false, graceMs: 2_000, endings: ["close"] } as const;
-    const plan = { ...early, continuous: true, faultRate: 0, replicas: 1, stories: ["redeploy"] } as const;
+    const plan = { ...killedEarly, continuous: true } as const;
     const results = [1, 2, 3, 4, 5, 6].map((seed) => simulateFleets(seed, { plan }));
     expect(results.flatMap(({ violation }) => violation ?? [])).to.eql([]);
     expect(results.some(({ counts }) => counts.boundedLosses > 0)).to.equal(true);
