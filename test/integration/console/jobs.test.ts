@@ -159,13 +159,18 @@ describe("the console's queues in Chromium", function () {
 
   it("names the item whose retry has failed, also in another view", async () => {
     await addFailed("late", ["gone"], 1);
+    // The page's clock stands still, so that the call cannot time out while its request is held.
+    await page.clock.pauseAt(Date.now() + 3_600_000);
+    const runEffects = (): Promise<void> => page.clock.runFor(50);
     await open("name=late");
-    const held = new Promise<() => Promise<void>>((resolve) => {
-      void page.route(/dead(\/|%2F)gone/, (route) => resolve(() => route.continue()), { times: 1 });
-    });
+    await until("the item", async () => (await button("Retry gone").isVisible()) || (await runEffects()));
+    const held = Promise.withResolvers<() => Promise<void>>();
+    await page.route(/dead(\/|%2F)gone/, (route) => held.resolve(() => route.continue()), { times: 1 });
     await button("Retry gone").click();
-    const release = await held;
+    const release = await held.promise;
     await page.getByRole("link", { name: "Keys" }).click();
+    await button("Retry gone").waitFor({ state: "detached" });
+    await runEffects();
     await client.queue("late").remove("gone");
     await release();
     await shows(notices(), "no dead item");
