@@ -7,7 +7,7 @@
  */
 
 import { createHash, randomInt } from "node:crypto";
-import { mkdtempSync, rmSync } from "node:fs";
+import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, join, resolve } from "node:path";
 import { parseArgs } from "node:util";
@@ -95,7 +95,7 @@ async function searchSince(commit: string, seed: number, tools: Step): Promise<R
   const position = positionOf(manifest.version);
   const lastRelease = releases[position - 1]?.version;
   if (lastRelease === undefined) throw new Error(`there is no release before ${manifest.version}`);
-  return { seed, tools, lastRelease, position, numstat };
+  return { seed, tools, lastRelease, hasReleasedData: existsSync("../shared/released"), position, numstat };
 }
 
 /** The saved progress if it is of the same code and, with `TEST_SEED`, the same seed. Otherwise that of a new search. */

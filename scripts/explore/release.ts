@@ -4,9 +4,10 @@
  *
  * 1. Beside the soak, it runs `install-check`, the test files that draw cases, the simulators and `torture`. A failed
  *    installation or test suite is repeated alone, and every other failure counts at once.
- * 2. One at a time, it runs the experiments on consensus, the upgrade from the last release, and the fuzzer. Next come
- *    the experiments whose folders have changed most since `COMMIT` (`scopes.ts`). The last 15 minutes go to the
- *    others, in a rotation that reaches every experiment within ten versions.
+ * 2. One at a time, it runs the experiments on consensus, the upgrade from the last release, all stored data of
+ *    earlier releases, and the fuzzer. Next come the experiments whose folders have changed most since `COMMIT`
+ *    (`scopes.ts`). The last 15 minutes go to the others, in a rotation that reaches every experiment within ten
+ *    versions.
  *
  * A command starts only if its usual duration still fits, and fails if it takes ten minutes longer. The search fails if
  * it has no time for a command that every release runs.
@@ -15,7 +16,7 @@
 import { Report } from "./report.ts";
 import { type Result, type Runner, stopSeconds } from "./runner.ts";
 import { changedLines, essentials, scopes } from "./scopes.ts";
-import { autoSimulations, fuzz, type Step, script, simulations, tests, tortures } from "./steps.ts";
+import { autoSimulations, fuzz, releasedData, type Step, script, simulations, tests, tortures } from "./steps.ts";
 
 /** A step that is still running is stopped at this time, so that the search ends within 120 minutes. */
 const deadline = 120 * 60 - 2 * stopSeconds;
@@ -40,6 +41,8 @@ export interface ReleaseSearch {
   readonly tools: Step;
   /** The version to upgrade from. */
   readonly lastRelease: string;
+  /** Whether ../shared/released is there. */
+  readonly hasReleasedData: boolean;
   /** The number of releases before this version. */
   readonly position: number;
   /** The changes since the last release, as `changedLines` takes them. */
@@ -81,7 +84,7 @@ function groupsOf(experiments: readonly TimedStep[]): readonly (readonly TimedSt
 }
 
 export async function searchForRelease(search: ReleaseSearch, runner: Runner<TimedStep>): Promise<Report> {
-  const { seed, lastRelease, position, numstat } = search;
+  const { seed, lastRelease, hasReleasedData, position, numstat } = search;
   const experiments = scopes.map(({ name, seconds, folders }) => ({
     ...script("prove", name),
     seconds,
@@ -93,6 +96,7 @@ export async function searchForRelease(search: ReleaseSearch, runner: Runner<Tim
   const required = [
     ...Object.entries(essentials).flatMap(([name, seconds]) => timed(seconds, script("prove", name))),
     ...timed(250, script("prove", `upgrade:${lastRelease}`)),
+    ...(hasReleasedData ? timed(600, releasedData()) : []),
     ...timed(280, fuzz(seed, 4)),
   ];
   const waiting = new Set([...groups.slice(at), ...groups.slice(0, at)].flat());

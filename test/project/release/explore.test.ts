@@ -20,7 +20,7 @@ const everywhere = change(10, ...scopes.flatMap(({ folders }) => folders));
 
 async function search(options: Partial<ReleaseSearch>, deviationOf?: (step: TimedStep) => Deviation) {
   const runner = new DryRunner(deviationOf);
-  const defaults = { seed: 7, tools, lastRelease: "0.11.0", position: 0, numstat: everywhere };
+  const defaults = { seed: 7, tools, lastRelease: "0.11.0", hasReleasedData: true, position: 0, numstat: everywhere };
   const report = await searchForRelease({ ...defaults, ...options }, runner);
   const { runs } = runner;
   return { report, runs, names: runs.map(({ name }) => name), lines: report.lines(7, runner.now()), end: runner.now() };
@@ -60,7 +60,8 @@ describe("the search before a release", () => {
     const scripts = new Set(beside.map(({ name }) => /npm run (\S+)/.exec(name)?.[1] ?? name));
     expect([...scripts]).to.deep.equal([tools.name, "install-check", "test", "sim", "sim:auto", "torture"]);
     expect(names[second + 7]).to.equal(prove("upgrade:0.11.0"));
-    expect(names[second + 8]).to.match(/^npm run fuzz /);
+    expect(names[second + 8]).to.match(/^ALL=1 npm run test -- \S+released\.ts/);
+    expect(names[second + 9]).to.match(/^npm run fuzz /);
     for (let at = second; at < runs.length; at++)
       expect(runs[at]?.start, names[at]).to.equal(Math.max(...runs.slice(0, at).map(({ end }) => end)));
     expect(report.failed).to.deep.equal([]);
@@ -178,7 +179,7 @@ describe("the search before a release", () => {
 });
 
 describe("an interrupted search before a release", () => {
-  const options = { seed: 7, tools, lastRelease: "0.11.0", position: 0, numstat: everywhere };
+  const options = { seed: 7, tools, lastRelease: "0.11.0", hasReleasedData: true, position: 0, numstat: everywhere };
   const fresh: Progress = { subject: "code", seed: 7, seconds: 0, ended: [] };
 
   async function continueAt(progress: Progress, deviationOf?: (step: TimedStep) => Deviation) {
