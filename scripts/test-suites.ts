@@ -48,11 +48,40 @@ export const slowParts: readonly string[] = [
   "test/unit/storage/backup",
 ];
 
+/**
+ * The order in which files start. Long ones come first, so that the short ones keep all cores busy until the end.
+ * `.ci/run` prints the longest files, and the last ones to end.
+ */
+export const startOrder: readonly string[] = [
+  // These checks share fixed ports, so they are one file.
+  "test/project/install/released.ts",
+  "test/model/sim",
+  "test/model/auto/fleets",
+  "test/model/auto",
+  "test/model/queues",
+  "test/features",
+  "test/integration",
+  "test/model",
+  "test/project/install",
+  "test/project",
+  "test/unit/workflow",
+  "test/unit",
+];
+
+/** The first path of `startOrder` that contains a file decides its place. */
+export function inStartOrder(files: Iterable<string>): string[] {
+  const placeOf = (file: string): number => startOrder.findIndex((listed) => isIn(listed, file));
+  return [...files].sort((a, b) => placeOf(a) - placeOf(b));
+}
+
+function isIn(listed: string, file: string): boolean {
+  return `${file.replaceAll(sep, "/")}/`.startsWith(`${listed}/`);
+}
+
 /** The suite of a file, given by its path from the project's root. The longest listed path decides. */
 export function suiteOf(file: string): Suite {
-  const path = `${file.replaceAll(sep, "/")}/`;
   const longestIn = (paths: readonly string[]): number =>
-    Math.max(0, ...paths.filter((listed) => path.startsWith(`${listed}/`)).map(({ length }) => length));
+    Math.max(0, ...paths.filter((listed) => isIn(listed, file)).map(({ length }) => length));
   return longestIn(quickPaths) > longestIn(slowParts) ? "quick" : "slow";
 }
 

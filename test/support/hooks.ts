@@ -2,10 +2,12 @@
  * @module
  * Mocha's root hooks (.mocharc.json). In a parallel run they surround each file, otherwise the whole run.
  *
- * With `TEST_CPU_TIMES=FILE`, a parallel run appends the seconds of CPU time of each test file to that file.
+ * With `TEST_CPU_TIMES=FILE`, a parallel run appends a line for each test file to that file. It has the seconds of CPU
+ * time, the seconds that passed, the second of the run at which it ended, and the path.
  */
 
 import { appendFileSync } from "node:fs";
+import { flushCompileCache } from "node:module";
 import { relative } from "node:path";
 import { inspect } from "node:util";
 import * as fc from "fast-check";
@@ -21,12 +23,12 @@ const { TEST_SPLIT: splitJson, TEST_CPU_TIMES: cpuTimesPath } = process.env;
 const removeAllDirectories = trackDirectories();
 let removeTestDirectories = (): void => {};
 let currentTest = "";
-let recordedSeconds = 0;
+let recorded = { cpu: 0, uptime: 0 };
 
 recordWarnings(() => currentTest);
 
-// The command line would keep its cache in the real home.
-process.env["NODE_DISABLE_COMPILE_CACHE"] = "1";
+// `npm test` provides a cache. Without one, the command line would keep its own in the real home.
+if (!process.env["NODE_COMPILE_CACHE"]) process.env["NODE_DISABLE_COMPILE_CACHE"] = "1";
 
 fc.configureGlobal({ seed: testSeed });
 
@@ -34,6 +36,8 @@ export const mochaHooks: RootHookObject = {
   beforeAll(this: Context): void {
     // Mocha ignores these, and removes all listeners after each file of a parallel run.
     process.on("unhandledRejection", (reason) => process.emitWarning(inspect(reason), "UnhandledRejection"));
+    // Node.js would write the cache only at the exit, too late for the other workers and for children.
+    flushCompileCache();
     const root = this.runnable().parent;
     if (splitJson !== undefined && root !== undefined) select(root, JSON.parse(splitJson) as Split);
     if (process.env["TEST_ORDER"] === "reverse" && root !== undefined) reverse(root);
@@ -60,9 +64,10 @@ export const mochaHooks: RootHookObject = {
 /** Counts from the end of the worker's previous file, so that loading is included. */
 function recordCpuTime(file = ""): void {
   if (cpuTimesPath === undefined || process.env["MOCHA_WORKER_ID"] === undefined) return;
-  const seconds = cpuSeconds();
-  appendFileSync(cpuTimesPath, `${(seconds - recordedSeconds).toFixed(1)}\t${relative(".", file)}\n`);
-  recordedSeconds = seconds;
+  const now = { cpu: cpuSeconds(), uptime: process.uptime() };
+  const seconds = [now.cpu - recorded.cpu, now.uptime - recorded.uptime, now.uptime].map((each) => each.toFixed(1));
+  appendFileSync(cpuTimesPath, `${[...seconds, relative(".", file)].join("\t")}\n`);
+  recorded = now;
 }
 
 function select(suite: Suite, split: Split): void {

@@ -131,10 +131,8 @@ describe("the installed balsa/workflow", function () {
     await write("package.json", '{"type":"module"}');
     await installPacked(this, cwd, [...packages, asInstalled("@types/node")]);
     cluster = await startCluster({ nodes: 1 });
-    // Each server of the suite loads the same 17 MB of code.
-    const cache = join(cwd, "compile-cache");
-    env = { ...process.env, ENDPOINT: cluster.client.endpoints[0]?.href, NODE_COMPILE_CACHE: cache, DO_NOT_TRACK: "1" };
-    for (const name of ["NODE_DISABLE_COMPILE_CACHE", "PORT", "WORKFLOW_LOCAL_BASE_URL"]) delete env[name];
+    env = { ...process.env, ENDPOINT: cluster.client.endpoints[0]?.href, DO_NOT_TRACK: "1" };
+    for (const name of ["PORT", "WORKFLOW_LOCAL_BASE_URL"]) delete env[name];
   });
 
   afterEach(async () => {
