@@ -11,11 +11,11 @@ x-node: &node
     # Includes loopback, for the health check and for commands that run in the container.
     BALSA_HTTP: 0.0.0.0:8091
     # The same as stop_grace_period.
-    BALSA_GRACE_PERIOD: 35s
+    BALSA_GRACE_PERIOD: 40s
   # Lets a signal stop a node before its handlers are installed: as PID 1 it would ignore the signal.
   init: true
   restart: unless-stopped
-  stop_grace_period: 35s
+  stop_grace_period: 40s
   healthcheck:
     # With an agent of its own, the check ignores NODE_USE_ENV_PROXY.
     test:
