@@ -1,6 +1,6 @@
 /**
  * @module
- * Checks what the guides say about outbox tables and large entries of keyv.
+ * Checks what the guides say about outbox tables, the size of `done` and large entries of keyv.
  */
 
 import { keyvStore } from "balsa/keyv";
@@ -29,6 +29,25 @@ describe("the guide to queues", () => {
     await relay();
     expect(runs).to.deep.equal(["welcome", "welcome"]);
   });
+
+  for (const [max, options] of [
+    [1_021, {}],
+    [1_019, { keep: "1h" }],
+  ] as const) {
+    it(`commits at most ${max} operations in done, with the options ${JSON.stringify(options)}`, async () => {
+      await using cluster = await memoryCluster();
+      const imports = cluster.client.queue<string>("imports");
+      const puts = (length: number) => Array.from({ length }, (_, at) => ({ put: { key: `rows/${at}`, value: "" } }));
+      const outcome = Promise.withResolvers<unknown>();
+      await imports.add("file");
+      imports.work(async (_, job) => {
+        const error = await job.done(puts(max + 1)).catch((reason: unknown) => reason);
+        outcome.resolve(job.done(puts(max)).then(() => error));
+        await outcome.promise;
+      }, options);
+      expect(await outcome.promise).to.have.property("code", "BAD_REQUEST");
+    });
+  }
 });
 
 describe("the guide to keyv", () => {
