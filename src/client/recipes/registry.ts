@@ -6,7 +6,6 @@
 import { onAbort } from "../../base/async/abort.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { formatValue } from "../../base/errors/format-value.ts";
-import { isNotApplied } from "../call/call.ts";
 import { encodeJson } from "../support/json-value.ts";
 import { checkTaskOptions, recipePrefixOf } from "../tasks/options.ts";
 import { retryPauseMs } from "../tasks/requests.ts";
@@ -67,18 +66,15 @@ export async function stayListed(runtime: TaskRuntime, task: TaskContext, regist
   const lease = await runtime.lease(registration.ttlMs, task.signal);
   const turn = task.turn(lease);
   const { signal } = turn;
-  let isInDoubt = false;
+  const { key, value } = registration;
+  const put = { key, value, lease: lease.id };
   try {
     for (;;) {
       try {
-        await put(runtime, registration, lease, signal).catch((cause: unknown) => {
-          isInDoubt ||= !isNotApplied(cause);
-          throw cause;
-        });
+        await lease.write(() => runtime.txn({ then: [{ put }] }, { signal, cluster: lease.cluster }));
         registration.onListed();
         await untilUnlisted(runtime, task, registration, lease, signal);
       } catch (cause) {
-        if (cause instanceof BalsaError && cause.code === "LEASE_NOT_FOUND") lease.markLost();
         if (signal.aborted || registration.onFailure(cause)) throw cause;
         task.report(cause);
       }
@@ -87,12 +83,8 @@ export async function stayListed(runtime: TaskRuntime, task: TaskContext, regist
     }
   } finally {
     turn.release();
-    await lease.release({ then: [{ delete: { key: registration.key } }] }, { isInDoubt });
+    await lease.release({ then: [{ delete: { key } }] }, { isKeyReused: true });
   }
-}
-
-async function put(runtime: TaskRuntime, { key, value }: Registration, lease: LeaseShare, signal: AbortSignal) {
-  await runtime.txn({ then: [{ put: { key, value, lease: lease.id } }] }, { signal, cluster: lease.cluster });
 }
 
 /** Ends when the key is deleted or has lost this lease, or when the signal fires. */

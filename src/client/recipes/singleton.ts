@@ -8,8 +8,6 @@ import { onAbort } from "../../base/async/abort.ts";
 import type { ClockTimer } from "../../base/async/clock.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { formatValue } from "../../base/errors/format-value.ts";
-import type { Transaction } from "../api/transaction.ts";
-import { isNotApplied } from "../call/call.ts";
 import { runCallSync } from "../support/call-error.ts";
 import { abortError } from "../tasks/abort-error.ts";
 import type { Mirror } from "../tasks/mirror.ts";
@@ -44,20 +42,13 @@ async function compete(
   const { signal } = turn;
   candidates += 1;
   const key = `${prefix}${lease.id}-${candidates}`;
-  let cleanup: Transaction | undefined = { then: [{ delete: { key } }] };
-  let isInDoubt = true;
   try {
     const put = { key, value: runtime.link.holderTag, lease: lease.id };
-    await runtime.txn({ then: [{ put }] }, { signal, cluster: lease.cluster }).catch((cause: unknown) => {
-      if (isNotApplied(cause)) cleanup = undefined;
-      if (cause instanceof BalsaError && cause.code === "LEASE_NOT_FOUND") lease.markLost();
-      throw cause;
-    });
-    isInDoubt = false;
+    await lease.write(() => runtime.txn({ then: [{ put }] }, { signal, cluster: lease.cluster }));
     await takeTurn(task, turn, await runtime.mirror(task, { prefix }, signal), { key, run });
   } finally {
     turn.abort(abortError("the turn has ended"));
-    await lease.release(cleanup, { isInDoubt });
+    await lease.release({ then: [{ delete: { key } }] });
   }
 }
 

@@ -6,8 +6,10 @@
 
 import { joinSignals, onAbort, unlessAborted } from "../../base/async/abort.ts";
 import { sleep } from "../../base/async/timer.ts";
+import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { HeldLease, keepAliveCall, type LeaseCalls } from "../api/held-lease.ts";
 import { type Transaction, transactionRequest } from "../api/transaction.ts";
+import { isNotApplied } from "../call/call.ts";
 import { expectJson, jsonBody } from "../call/cluster-link.ts";
 import type { KnownCluster } from "../call/known-cluster.ts";
 import type { TaskRequests } from "./requests.ts";
@@ -17,15 +19,26 @@ export interface LeaseShare {
   readonly cluster: KnownCluster;
   /** Fires before the cluster can expire the lease. */
   readonly lost: AbortSignal;
-  /** Fires `lost` for all shares. Call it after `LEASE_NOT_FOUND`: the next keep-alive may be far off. */
-  markLost(): void;
+  /**
+   * Calls `send`, which puts keys under this lease, and records the outcome for `release`. `LEASE_NOT_FOUND` fires `lost`
+   * for all shares, since the next keep-alive may be far off.
+   */
+  write<T>(send: () => Promise<T>): Promise<T>;
   /**
    * Gives the share back. The lease may outlive it, so `cleanup` must remove its keys; it is retried in the background
    * until it commits or the lease ends. Never rejects, and returns early in an outage.
    *
-   * `isInDoubt`: a put of those keys had no known outcome. It may commit after the cleanup, which is then repeated.
+   * It skips the cleanup if no write can have committed. It repeats the cleanup if a write had no known outcome, since
+   * that write may commit later.
    */
-  release(cleanup?: Transaction, options?: { readonly isInDoubt?: boolean }): Promise<void>;
+  release(cleanup?: Transaction, options?: CleanupOptions): Promise<void>;
+}
+
+interface CleanupOptions {
+  /** The cleanup makes a late write fail, so it needs no repeat. */
+  readonly stopsLateWrite?: boolean;
+  /** An earlier share may have put the same key, so the cleanup is never skipped. */
+  readonly isKeyReused?: boolean;
 }
 
 interface Granted {
@@ -60,18 +73,36 @@ export class SharedLease {
     this.#shares += 1;
     try {
       const granted = await unlessAborted(this.#granting, signal);
-      const { held, cluster, markLost } = granted;
-      held.lost.throwIfAborted();
-      let released: Promise<void> | undefined;
-      const release: LeaseShare["release"] = (cleanup, { isInDoubt = false } = {}) => {
-        released ??= this.#release(granted, cleanup, isInDoubt);
-        return released;
-      };
-      return { id: held.id, cluster, lost: held.lost, markLost, release };
+      granted.held.lost.throwIfAborted();
+      return this.#shareOf(granted);
     } catch (cause) {
       this.#leave();
       throw cause;
     }
+  }
+
+  #shareOf(granted: Granted): LeaseShare {
+    const { held, cluster, markLost } = granted;
+    let hasWritten = false;
+    let isInDoubt = false;
+    let released: Promise<void> | undefined;
+    const write: LeaseShare["write"] = async (send) => {
+      try {
+        const result = await send();
+        hasWritten = true;
+        return result;
+      } catch (cause) {
+        isInDoubt ||= !isNotApplied(cause);
+        if (cause instanceof BalsaError && cause.code === "LEASE_NOT_FOUND") markLost();
+        throw cause;
+      }
+    };
+    const release: LeaseShare["release"] = (cleanup, { stopsLateWrite = false, isKeyReused = false } = {}) => {
+      const mayHaveKeys = hasWritten || isInDoubt || isKeyReused;
+      released ??= this.#release(granted, mayHaveKeys ? cleanup : undefined, isInDoubt && !stopsLateWrite);
+      return released;
+    };
+    return { id: held.id, cluster, lost: held.lost, write, release };
   }
 
   async #grant(ttlMs: number): Promise<Granted> {
@@ -109,14 +140,14 @@ export class SharedLease {
     return { held: new HeldLease(calls, { id, ttlMs }, sentAtMs, link.clock), cluster, markLost };
   }
 
-  async #release({ held, cluster }: Granted, cleanup: Transaction | undefined, isInDoubt: boolean): Promise<void> {
+  async #release({ held, cluster }: Granted, cleanup: Transaction | undefined, repeats: boolean): Promise<void> {
     this.#leave();
     if (this.#revoked !== undefined) return await this.#requests.awaitUnlessOutage(this.#revoked);
     if (cleanup === undefined || held.lost.aborted) return;
     const { signal } = this.#unused;
     const send = () => this.#requests.cleanUp({ ...transactionRequest(cleanup), cluster, signal });
     const cleaned = send();
-    if (isInDoubt) void cleaned.then(() => this.#repeat(send));
+    if (repeats) void cleaned.then(() => this.#repeat(send));
     // If the last share goes meanwhile, the revocation replaces the cleanup.
     await this.#requests.awaitUnlessOutage(cleaned.then(() => this.#revoked));
   }

@@ -7,7 +7,7 @@ import { joinSignals, onAbort } from "../../../base/async/abort.ts";
 import { sleep } from "../../../base/async/timer.ts";
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import type { Transaction, TransactionResult } from "../../api/transaction.ts";
-import { isNotApplied, isTransient } from "../../call/call.ts";
+import { isTransient } from "../../call/call.ts";
 import { retryPauseMs } from "../../tasks/requests.ts";
 import type { LeaseShare } from "../../tasks/shared-lease.ts";
 import type { TaskContext } from "../../tasks/task.ts";
@@ -42,7 +42,6 @@ export class Session {
   readonly id: string;
   readonly #lost = new AbortController();
   readonly #detach: () => void;
-  #registration: "none" | "in-doubt" | "made" = "none";
 
   constructor(context: FullQueueContext, task: TaskContext, lease: LeaseShare, interrupt: AbortSignal, idSuffix = "") {
     this.id = randomName() + idSuffix;
@@ -78,24 +77,19 @@ export class Session {
   }
 
   async register(rate: Rate | undefined): Promise<void> {
-    try {
-      const value = encodeWorkerValue(rate) + this.context.runtime.link.holderTag;
-      await this.txn({ then: [{ put: { key: this.key, value, lease: this.lease.id } }] }, this.task.signal);
-      this.#registration = "made";
-    } catch (cause) {
-      if (!isNotApplied(cause)) this.#registration = "in-doubt";
-      if (cause instanceof BalsaError && cause.code === "LEASE_NOT_FOUND") this.lease.markLost();
-      throw cause;
-    }
+    const put = {
+      key: this.key,
+      value: encodeWorkerValue(rate) + this.context.runtime.link.holderTag,
+      lease: this.lease.id,
+    };
+    await this.lease.write(() => this.txn({ then: [{ put }] }, this.task.signal));
   }
 
   /** Removes the worker's leased keys. Items that it has not ended become orphans. */
   async close(): Promise<void> {
     this.#detach();
-    if (this.#registration === "none") return await this.lease.release();
     const held = `${this.context.layout.held}${this.id}/`;
-    const cleanup = { then: [{ delete: { key: this.key } }, { delete: { prefix: held } }] };
-    await this.lease.release(cleanup, { isInDoubt: this.#registration === "in-doubt" });
+    await this.lease.release({ then: [{ delete: { key: this.key } }, { delete: { prefix: held } }] });
   }
 
   /**

@@ -12,7 +12,6 @@ import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import { formatValue } from "../../../base/errors/format-value.ts";
 import type { Item } from "../../api/item.ts";
 import { type Compare, parseTransactionResult, type Transaction, transactionRequest } from "../../api/transaction.ts";
-import { isNotApplied } from "../../call/call.ts";
 import { expectJson } from "../../call/cluster-link.ts";
 import { badRequest, runCallSync } from "../../support/call-error.ts";
 import { hasCode } from "../../support/thrown.ts";
@@ -267,21 +266,15 @@ class Runner {
     const id = `${lease.id}-${Math.random().toString(36).slice(2)}${this.#runtime.link.holderTag}`;
     let cleanup: Transaction | undefined = this.#cleanupOf(view, id);
     try {
-      const claiming = this.#runtime.limit(() => this.#claim(view, record, { id, lease, signal }), signal);
-      const claim = await claiming.catch((cause: unknown) => {
-        if (isNotApplied(cause)) cleanup = undefined;
-        throw cause;
-      });
+      const send = () => this.#claim(view, record, { id, lease, signal });
+      const claim = await lease.write(() => this.#runtime.limit(send, signal));
       // A disk below its floor rejects a transaction with a put in either branch.
       cleanup = claim && { ...cleanup, else: [] };
       if (claim === undefined || claim.isStale || signal.aborted || lease.lost.aborted) return false;
       await this.#run(task, claim, lease);
       return true;
-    } catch (cause) {
-      if (cause instanceof BalsaError && cause.code === "LEASE_NOT_FOUND") lease.markLost();
-      throw cause;
     } finally {
-      await lease.release(cleanup);
+      await lease.release(cleanup, { stopsLateWrite: true });
     }
   }
 
