@@ -5,8 +5,9 @@
 
 import { bytesOf, textOf } from "../../base/bytes.ts";
 import type { Compare } from "../api/transaction.ts";
-import { comparesAsFound, type Found, find, type QueueItem, queueItemOf, type Reading } from "../recipes/queue/find.ts";
-import { exists, parseDead, parseFinishedAt, QueueLayout, writtenAt } from "../recipes/queue/layout.ts";
+import { find, type QueueItem, queueItemOf } from "../recipes/queue/find.ts";
+import { comparesAsRead, type Found, type Reading } from "../recipes/queue/found.ts";
+import { exists, parseDead, parseFinishedAt, QueueLayout } from "../recipes/queue/layout.ts";
 import { rowOfWaiting, type WaitingRow } from "./queues.ts";
 import type { Named, Reader } from "./scan.ts";
 
@@ -48,10 +49,10 @@ export async function loadItem(
   if (last && (await client.txn({ if: last.compares }, { signal })).succeeded) return last;
   const layout = new QueueLayout(prefix);
   const reading = await find({ client, clock, layout }, id);
-  const { found, pending, plannedAt } = reading;
+  const { found, pending } = reading;
   const [item, version] = [queueItemOf(reading, (value) => value), versionOf(reading)];
   if (item === undefined || version === undefined) return null;
-  const compares = [...comparesAsFound(layout, id, found), writtenAt(layout.plans + id, plannedAt)];
+  const compares = comparesAsRead(layout, id, reading);
   if (found?.state === "running") compares.push(exists(layout.workerOf(found.slot.key)));
   const details = { ...item, result: undefined, version, compares };
   if (found?.state === "running") return { ...details, pendingValue: pending?.value };

@@ -1,6 +1,9 @@
 /**
  * @module
  * The counts of a work queue, and pages of its items. No read grows with the queue's length.
+ *
+ * The console polls these pages. So they come from a state's own keys, unlike the client's `list`, which reads each item's
+ * whole value, and cannot resume at a position.
  */
 
 import { bytesOf, compareBytes, decodeUtf8, textOf } from "../../base/bytes.ts";
@@ -11,6 +14,7 @@ import { keysIn, type RangeOperation } from "../api/transaction.ts";
 import { clockOf } from "../internals.ts";
 import { readBatchIds } from "../recipes/queue/batches/tickets.ts";
 import {
+  delayEndOfPlan,
   type OwnOptions,
   parseDead,
   parseFinishedAt,
@@ -19,10 +23,11 @@ import {
   parseWaiting,
   QueueLayout,
   type Running,
+  silenceError,
 } from "../recipes/queue/layout.ts";
 import type { WaitingKey } from "../recipes/queue/listing/waiting-keys.ts";
 import { groupIn, orderingKeyIn } from "../recipes/queue/options/ordering-key.ts";
-import { type Orphan, type QueueCounts, silenceError, stateOfOrphan } from "../recipes/queue/orphans.ts";
+import { type Orphan, type QueueCounts, stateOfOrphan } from "../recipes/queue/orphans.ts";
 import { RepeatKeys } from "../recipes/queue/repeats/records.ts";
 import { type Holder, parseHolder } from "../support/holder.ts";
 import { afterPrefix } from "./key-bytes.ts";
@@ -201,15 +206,13 @@ function rowOfPending(layout: QueueLayout, record: Item): WaitingRow {
   const key = textOf(record.key);
   const id = key.slice(layout.plans.length);
   const plan = parsePlan(record.value);
-  // A position's name starts with its time.
-  const dueMs = plan?.isDelayed === true ? Number.parseInt(plan.name, 10) : Number.NEGATIVE_INFINITY;
   return {
     key,
     id,
     attempts: 0,
     priority: Number(plan?.priority ?? 0),
     error: undefined,
-    dueMs,
+    dueMs: delayEndOfPlan(plan),
     isPending: true,
     plannedAt: record.modRevision,
   };

@@ -3,7 +3,8 @@
  * What a transaction does to lines, since cluster version 15, and to groups and batches, since 16.
  *
  * A put with `joinsLine` or `track` announces a new item. All other events are read from the writes by which every
- * release moves and ends items, so the clients of all releases keep lines, groups and batches going.
+ * release moves and ends items, so the clients of all releases keep lines, groups and batches going. The client builds
+ * those writes in src/client/recipes/queue/transitions.ts.
  *
  * Every transaction therefore looks for a queue's keys among its puts and deletions, and a write below `balsa/queue/`
  * can change further keys. In return, a line advances in the revision that ends an item.

@@ -5,14 +5,15 @@
 
 import { textOf } from "../../../base/bytes.ts";
 import type { Item } from "../../api/item.ts";
-import { itemIn, type Operation } from "../../api/transaction.ts";
+import { itemIn } from "../../api/transaction.ts";
 import { decodeJson } from "../../support/json-value.ts";
 import { hasCode } from "../../support/thrown.ts";
 import type { TaskContext } from "../../tasks/task.ts";
 import { getQueueItem } from "./find.ts";
-import { type Dead, exists, isLastAttempt, parseDead, shortReasonOf, writtenAt } from "./layout.ts";
-import { listRunning, type QueueContext, silenceError } from "./orphans.ts";
-import { pagesOf, removalOfEnded, removeAll } from "./removal.ts";
+import { type Dead, exists, isLastAttempt, parseDead, shortReasonOf, silenceError, writtenAt } from "./layout.ts";
+import { listRunning, type QueueContext } from "./orphans.ts";
+import { pagesOf, removeAll } from "./removal.ts";
+import * as transitions from "./transitions.ts";
 
 export interface DeadItem<T> {
   readonly id: string;
@@ -79,7 +80,7 @@ async function sweep(context: QueueContext, task: TaskContext, keepMs: number): 
     }
     kept += page.length - expired.length;
     const removals = expired.map((record) => {
-      const removal = removalOfEnded(layout, "dead", record);
+      const removal = transitions.removeEnded(layout, "dead", record);
       return { ...removal, if: [...removal.if, writtenAt(textOf(record.key), record.modRevision)] };
     });
     await removeAll(context, removals);
@@ -96,10 +97,9 @@ async function sweep(context: QueueContext, task: TaskContext, keepMs: number): 
 /** The time is stored, since a worker may restart more often than `keepDead`. */
 async function addTime({ runtime, clock }: QueueContext, records: readonly Item[], signal: AbortSignal): Promise<void> {
   const write = (shorten: (dead: Dead) => Dead): Promise<unknown> => {
-    const then = records.map(({ key, value, modRevision }): Operation => {
-      const put = { key, value: JSON.stringify({ ...shorten(parseDead(value)), diedAt: clock.now() } satisfies Dead) };
-      return { txn: { if: [writtenAt(textOf(key), modRevision)], then: [{ put }] } };
-    });
+    const then = records.map((record) => ({
+      txn: transitions.dateDead(record, shorten(parseDead(record.value)), clock.now()),
+    }));
     return runtime.txn({ then }, { signal });
   };
   try {

@@ -8,30 +8,14 @@ import { parseJson } from "../../../base/json/lenient.ts";
 import { isObject } from "../../../base/json/object.ts";
 import { positionOfId } from "../../../base/queue-format.ts";
 import type { Item, KeyHead } from "../../api/item.ts";
-import { type Compare, itemIn, type Operation } from "../../api/transaction.ts";
+import { itemIn } from "../../api/transaction.ts";
 import { decodeJson } from "../../support/json-value.ts";
 import { batchIdIn, mayBeInBatch, parseTicketFields } from "./batches/tickets.ts";
-import {
-  exists,
-  type ItemPlan,
-  parseDead,
-  parsePlan,
-  parseRunning,
-  parseWaiting,
-  type QueueLayout,
-  type Waiting,
-  writtenAt,
-} from "./layout.ts";
+import type { Found, PendingValue, Reading, Settled, View } from "./found.ts";
+import { parseDead, parsePlan, parseRunning, parseWaiting, type QueueLayout, silenceError } from "./layout.ts";
 import { groupIn, orderingKeyIn } from "./options/ordering-key.ts";
-import {
-  despiteCompaction,
-  type Orphan,
-  type QueueContext,
-  recoverOrphans,
-  type StoredRecord,
-  silenceError,
-  stateOfOrphan,
-} from "./orphans.ts";
+import { despiteCompaction, type QueueContext, recoverOrphans, type StoredRecord, stateOfOrphan } from "./orphans.ts";
+import * as transitions from "./transitions.ts";
 
 export interface QueueItem<T> {
   readonly state: "waiting" | "running" | "dead" | "done";
@@ -50,39 +34,8 @@ export interface QueueItem<T> {
   readonly batchId?: string;
 }
 
-/** `item` is the key with the value. */
-export type Found = { readonly item: Item } & (
-  | { readonly state: "waiting"; readonly key: string; readonly waiting: Waiting }
-  | { readonly state: "dead" | "done"; readonly record: Item }
-  | { readonly state: "running"; readonly slot: Orphan; readonly pending: PendingValue | undefined }
-  | { readonly state: "orphan"; readonly slot: Orphan }
-  /** Its other keys were deleted from outside. */
-  | { readonly state: "stray" }
-);
-
-export type Settled = Exclude<Found, { state: "orphan" }>;
-
-/** A value that `replace` gave an item while the item was running. */
-interface PendingValue {
-  readonly plan: ItemPlan;
-  readonly value: Uint8Array;
-}
-
 /** The keys of one id. */
 type Keys = Readonly<Record<"item" | "dead" | "done" | "kept" | "pointer" | "plan" | "next", Item | undefined>>;
-
-/** What decides the state that users see. */
-export interface View {
-  readonly found: Found | undefined;
-  readonly pending: PendingValue | undefined;
-  readonly batchId?: string | undefined;
-}
-
-export interface Reading extends View {
-  readonly revision: number;
-  /** The `modRevision` of the pending value's key below `plan/`; 0 without that key. */
-  readonly plannedAt: number;
-}
 
 /** The part of a `QueueContext` that reading at one revision needs. A node provides it from a read view. */
 export interface ItemSource {
@@ -178,40 +131,12 @@ async function locate(context: ItemSource, id: string, keys: Keys, revision: num
 export async function findSettled(context: QueueContext, id: string): Promise<Settled | undefined> {
   const { client, layout } = context;
   for (;;) {
-    const { found, pending, plannedAt } = await find(context, id);
+    const reading = await find(context, id);
+    const { found, pending, plannedAt } = reading;
     if (found?.state === "orphan") await recoverOrphans(context, [found.slot]);
     else if (plannedAt === 0 || (pending !== undefined && found?.state === "running")) return found;
-    else {
-      const put =
-        pending === undefined ? [] : [...clear(layout, id, found), ...layout.put(id, pending.value, pending.plan)];
-      const compares = [writtenAt(layout.plans + id, plannedAt), ...comparesAsFound(layout, id, found)];
-      await client.txn({ if: compares, then: [...layout.dropPending(id), ...put] });
-    }
+    else await client.txn(transitions.applyPending(layout, id, reading));
   }
-}
-
-/** The compares that hold while an item stays as it was found. */
-export function comparesAsFound(layout: QueueLayout, id: string, found: Found | undefined): Compare[] {
-  if (found === undefined) return [writtenAt(layout.items + id, 0)];
-  const item = writtenAt(layout.items + id, found.state === "done" ? 0 : found.item.modRevision);
-  switch (found.state) {
-    case "waiting":
-      return [item, exists(found.key)];
-    case "running":
-    case "orphan":
-      return [item, writtenAt(found.slot.key, found.slot.modRevision)];
-    case "dead":
-    case "done":
-      return [item, writtenAt(textOf(found.record.key), found.record.modRevision)];
-    case "stray":
-      return [item];
-  }
-}
-
-/** Deletes the keys that make an item waiting, dead or done. Its value and its pointer stay. */
-export function clear(layout: QueueLayout, id: string, found: Found | undefined): Operation[] {
-  const dequeue = found?.state === "waiting" ? layout.dequeue(found.key) : [];
-  return [{ delete: { key: layout.dead + id } }, ...layout.forget(id), ...dequeue];
 }
 
 /** The state that users see. An orphan has the state that its recovery gives it, and a pending value waits. */

@@ -5,12 +5,12 @@
 
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import { isObject } from "../../../base/json/object.ts";
-import { hadFreeAttempt, isSuspect } from "../../../base/queue-format.ts";
 import type { Item } from "../../api/item.ts";
 import { checkOptions } from "../../check/options.ts";
-import { comparesAsFound, type Found, findSettled } from "./find.ts";
-import { parseDead, uniqueName, writtenAt } from "./layout.ts";
+import { findSettled } from "./find.ts";
+import type { Found } from "./found.ts";
 import { listRunning, type QueueContext, recoverOrphans } from "./orphans.ts";
+import * as transitions from "./transitions.ts";
 
 /** As a callback, `retry` may get an index or a job in place of its options. */
 export function isRetryOptions(second: unknown): second is { readonly now: boolean } {
@@ -65,24 +65,15 @@ function hasDelay({ layout }: QueueContext, waitingKey: string): boolean {
 
 /** False if the dead key has changed. */
 async function revive({ client, clock, layout }: QueueContext, id: string, dead: Item): Promise<boolean> {
-  const key = layout.dead + id;
-  const { priority, own } = parseDead(dead.value);
-  const then = [{ delete: { key } }, ...layout.start(id, { name: uniqueName(clock.now()), priority, own })];
-  return (await client.txn({ if: [writtenAt(key, dead.modRevision)], then })).succeeded;
+  return (await client.txn(transitions.retry(layout, id, dead, clock.now()))).succeeded;
 }
 
-/** Moves only the waiting key, so the front of a line stays its front. False if the item has changed. */
+/** False if the item has changed. */
 export async function makeItemDue(
   context: QueueContext,
   found: Extract<Found, { state: "waiting" }>,
 ): Promise<boolean> {
   const { client, clock, layout } = context;
-  const { key, waiting } = found;
-  if (!hasDelay(context, key)) return true;
-  // A delay that has ended by this clock may not have by a worker's, so that key moves too, but keeps its time.
-  const name = uniqueName(Math.min(layout.delayEndOf(key), clock.now()));
-  const from = key.slice(layout.waiting.length);
-  const position = { name, isSuspect: isSuspect(from), hadFreeAttempt: hadFreeAttempt(from) };
-  const then = [...layout.dequeue(key), ...layout.enqueue(waiting, position)];
-  return (await client.txn({ if: comparesAsFound(layout, waiting.id, found), then })).succeeded;
+  if (!hasDelay(context, found.key)) return true;
+  return (await client.txn(transitions.makeDue(layout, found, clock.now()))).succeeded;
 }

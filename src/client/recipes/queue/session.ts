@@ -72,10 +72,6 @@ export class Session {
     return `${this.context.layout.running}${this.id}/${slot}`;
   }
 
-  heldKey(slot: number): string {
-    return `${this.context.layout.held}${this.id}/${slot}`;
-  }
-
   async register(rate: Rate | undefined): Promise<void> {
     const put = {
       key: this.key,

@@ -4,9 +4,11 @@
  */
 
 import type { Random } from "../../../../scripts/stage/random.ts";
+import { delayedPosition, isDelayed } from "../../../../src/base/queue-format.ts";
 import { addOperation, type Operation } from "../../../../src/client/index.ts";
 import { internalsOf } from "../../../../src/client/internals.ts";
-import { comparesAsFound, findSettled } from "../../../../src/client/recipes/queue/find.ts";
+import { findSettled } from "../../../../src/client/recipes/queue/find.ts";
+import { comparesAsFound } from "../../../../src/client/recipes/queue/found.ts";
 import { QueueLayout, uniqueName } from "../../../../src/client/recipes/queue/layout.ts";
 import type { SimulatedProcess, SimulatedProcesses } from "../../../support/client/simulated-processes.ts";
 import { sleep } from "../simulation.ts";
@@ -154,15 +156,20 @@ export class Calls {
     const json = JSON.stringify({ isReplacement: true, at } satisfies Value);
     const plan = { name: uniqueName(at ?? clock.now()), isDelayed: at !== undefined };
     const put = (key: string, value: string): Operation => ({ put: { key, value } });
+    const position = plan.isDelayed ? delayedPosition(plan.name) : plan.name;
+    const deleted = [layout.dead + id, layout.done + id, layout.kept + id];
+    if (found.state === "waiting") {
+      deleted.push(found.key);
+      if (isDelayed(found.key)) deleted.push(layout.timers + found.key.slice(layout.waiting.length));
+    }
     const then =
       found.state === "running"
         ? [put(layout.next + id, json), put(layout.plans + id, JSON.stringify(plan)), put(layout.changed, "")]
         : [
-            { delete: { key: layout.dead + id } },
-            ...layout.forget(id),
-            ...(found.state === "waiting" ? layout.dequeue(found.key) : []),
+            ...deleted.map((key) => ({ delete: { key } })),
             put(layout.items + id, json),
-            ...layout.enqueue({ id, attempts: 0 }, plan),
+            put(layout.waiting + position, JSON.stringify({ id, attempts: 0 })),
+            put(layout.pointers + id, position),
           ];
     await client.txn({ if: comparesAsFound(layout, id, found), then });
   }

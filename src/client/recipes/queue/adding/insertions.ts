@@ -5,7 +5,8 @@
 
 import { type Operation, transactionWidth } from "../../../api/transaction.ts";
 import type { QueueLayout } from "../layout.ts";
-import { type NewItem, putIfNew, putItem } from "./new-item.ts";
+import * as transitions from "../transitions.ts";
+import { type NewItem } from "./new-item.ts";
 
 /** An item, with the operations that add it unless its id is taken. */
 export interface Insertion {
@@ -26,7 +27,8 @@ const flightMax: Limits = { items: 2 * runMax.items, count: Number.POSITIVE_INFI
 const fewPutsMax = 128;
 
 export function insertionOf(layout: QueueLayout, item: NewItem): Insertion {
-  const operations = item.settings.id === undefined ? putItem(layout, item) : [putIfNew(layout, item)];
+  const operations =
+    item.settings.id === undefined ? transitions.add(layout, item) : [{ txn: transitions.addIfNew(layout, item) }];
   const insertion = { item, operations, count: 0, size: 0 };
   measure(operations, insertion);
   return insertion;

@@ -9,10 +9,12 @@ import { endOfFolder, isDelayed, isParked } from "../../../../base/queue-format.
 import type { Item } from "../../../api/item.ts";
 import type { Compare } from "../../../api/transaction.ts";
 import { stateOf } from "../find.ts";
-import { exists, isAbsent, isLastAttempt, parseRunning, parseWaiting, writtenAt } from "../layout.ts";
+import { isLastAttempt, parseRunning, parseWaiting } from "../layout.ts";
 import { readNamed } from "../listing/read-named.ts";
 import { listRunning, type QueueContext } from "../orphans.ts";
-import { deletionsOf, deletionsOfAttempt, deletionsOfWaiting, type Removal, removeAll, removeBy } from "../removal.ts";
+import { removeAll, removeBy } from "../removal.ts";
+import type { Transition } from "../transitions.ts";
+import * as transitions from "../transitions.ts";
 import { mayBeInBatch, parseTicketFields } from "./tickets.ts";
 
 export interface CancelledBatch {
@@ -43,7 +45,7 @@ interface Member {
 interface RankedMember extends Member {
   readonly rank: number;
   /** Undefined without a waiting key. */
-  readonly removal: Removal | undefined;
+  readonly removal: Transition | undefined;
 }
 
 interface TicketRange {
@@ -162,9 +164,9 @@ async function ranked(
     if (record === undefined || waiting?.id !== id)
       return dead.has(id) ? [] : { ...member, rank: ranks.running, removal: undefined };
     const key = layout.waiting + position;
+    const listed = transitions.removeWaiting(layout, id, record);
     // A key that is older than the call belongs to the item of the ticket.
-    const compares = [writtenAt(key, record.modRevision), ...(record.modRevision > batch.revision ? [isSame] : [])];
-    const removal = { if: compares, then: deletionsOfWaiting(layout, id, key) };
+    const removal = record.modRevision > batch.revision ? { ...listed, if: [...listed.if, isSame] } : listed;
     const mayHavePlace = hasGroup && (!isDelayed(position) || isParked(position));
     const isFront = !key.startsWith(layout.behind) && (mayHavePlace || waiting.own?.line !== undefined);
     return { ...member, rank: isFront ? ranks.front : ranks.independent, removal };
@@ -179,7 +181,7 @@ async function removeMembers(
   onCancelled: (count: number) => void,
 ): Promise<boolean> {
   const attempts = members.some(({ removal }) => removal === undefined) ? await attemptRemovals(context) : undefined;
-  const removals: Removal[] = [];
+  const removals: Transition[] = [];
   const unlocated: string[] = [];
   for (const { id, isSame, removal } of members.toSorted((a, b) => a.rank - b.rank)) {
     const attempt = attempts?.get(id);
@@ -199,24 +201,26 @@ async function removeMembers(
 /** For an item that has moved or ended meanwhile, is a dead orphan, or has lost a key. */
 function removeUnlocated(context: QueueContext, batch: CancelledBatch, id: string): Promise<boolean> {
   return removeBy(context, id, (reading) =>
-    reading.batchId === batch.id && stateOf(reading) !== "dead" ? deletionsOf(context.layout, id, reading) : undefined,
+    reading.batchId === batch.id && stateOf(reading) !== "dead"
+      ? transitions.remove(context.layout, id, reading)
+      : undefined,
   );
 }
 
 /** The removal of each item that has a running key, by its id. It omits the orphans that show as dead. */
-async function attemptRemovals(context: QueueContext): Promise<Map<string, Removal>> {
+async function attemptRemovals(context: QueueContext): Promise<Map<string, Transition>> {
   const { client, layout } = context;
   const orphans = new Set((await listRunning(context)).orphans.map(({ key }) => key));
-  const removals = new Map<string, Removal>();
+  const removals = new Map<string, Transition>();
   for await (const record of client.list({ prefix: layout.running })) {
     const key = textOf(record.key);
     const running = parseRunning(record.value);
     const state = orphans.has(key) ? "orphan" : "running";
     if (running === undefined || (state === "orphan" && isLastAttempt(running))) continue;
-    removals.set(running.id, {
-      if: [writtenAt(key, record.modRevision), (state === "orphan" ? isAbsent : exists)(layout.workerOf(key))],
-      then: deletionsOfAttempt(layout, running.id, key, state),
-    });
+    removals.set(
+      running.id,
+      transitions.removeRunning(layout, { key, modRevision: record.modRevision, running }, state),
+    );
   }
   return removals;
 }

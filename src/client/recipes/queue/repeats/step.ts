@@ -12,7 +12,8 @@ import { badRequest } from "../../../support/call-error.ts";
 import { isTooFarAhead, tooFarAhead } from "../../schedule/cluster-time.ts";
 import { type Expression, floorOf } from "../../schedule/record.ts";
 import { storedTickAfter, Ticks } from "../../schedule/ticks.ts";
-import { isAbsent, type QueueLayout, uniqueName, writtenAt } from "../layout.ts";
+import { type QueueLayout, uniqueName, writtenAt } from "../layout.ts";
+import * as transitions from "../transitions.ts";
 import { itemIdOf, never, parseRepeatProgress, parseRule, RepeatKeys, type RepeatProgress } from "./records.ts";
 
 export interface RepeatEntry {
@@ -85,8 +86,7 @@ export function nextRepeatStep(
     else if (now - tick <= ageMsMax) {
       const itemId = itemIdOf(id, tick);
       const plan = { name: uniqueName(now), priority: rule.priority, own: rule.own };
-      // An existing item stays, since a restore may have brought it without the progress.
-      then.push({ txn: { if: [isAbsent(layout.items + itemId)], then: layout.put(itemId, repeat.value.value, plan) } });
+      then.push({ txn: transitions.addTick(layout, itemId, repeat.value.value, plan) });
       progress = { ...progress, added: tick };
     }
   }

@@ -4,7 +4,8 @@
  */
 
 import { type ItemVersion, versionOf } from "../../../../client/inspect/item.ts";
-import { find, type Reading } from "../../../../client/recipes/queue/find.ts";
+import { find } from "../../../../client/recipes/queue/find.ts";
+import type { Reading } from "../../../../client/recipes/queue/found.ts";
 import { parseFinishedAt } from "../../../../client/recipes/queue/layout.ts";
 import type { QueueContext } from "../../../../client/recipes/queue/orphans.ts";
 import { cancelItem } from "../../../../client/recipes/queue/removal.ts";

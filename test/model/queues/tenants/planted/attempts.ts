@@ -3,39 +3,60 @@
  * A bug for each main guarantee of `job.postpone` and `tx.done`.
  */
 
+import type { Operation, Transaction } from "../../../../../src/client/index.ts";
 import { Attempt } from "../../../../../src/client/recipes/queue/attempt.ts";
 import type { ForeignCommit } from "../../../../../src/client/recipes/queue/job.ts";
-import { isAbsent, QueueLayout } from "../../../../../src/client/recipes/queue/layout.ts";
+import { isAbsent } from "../../../../../src/client/recipes/queue/layout.ts";
 import { Session } from "../../../../../src/client/recipes/queue/session.ts";
 import { Lines } from "../../../../../src/kv/queue/lines.ts";
 import { Tracker } from "../../../../../src/kv/queue/tracker.ts";
-import { type PlantedBug, replace, together } from "./plant.ts";
+import { changed, type PlantedBug, replace, together } from "./plant.ts";
 
-/** Plants a bug for the synchronous part of each `job.postpone`, which builds its operations. */
-function inPostpone(plant: (id: string) => Disposable | undefined): Disposable {
+/** Changes the transaction of each `job.postpone`. `requeue` is its first operation. */
+function inPostponement(change: (transaction: Transaction, requeue: Transaction) => Transaction): Disposable {
   return replace(
+    Session.prototype,
+    "decide",
+    (shipped) =>
+      function (transaction, ...rest) {
+        const first = transaction.then?.[0];
+        const isPostponement = String(transaction.if?.[0]?.key).includes("/held/") && first && "txn" in first;
+        return shipped.call(this, isPostponement ? change(transaction, first.txn) : transaction, ...rest);
+      },
+  );
+}
+
+function inRequeue(change: (requeue: Transaction) => Transaction): Disposable {
+  return inPostponement((transaction, requeue) => ({
+    ...transaction,
+    then: transaction.then?.with(0, { txn: change(requeue) }),
+  }));
+}
+
+function countingAttempt(operation: Operation): Operation {
+  if (!("put" in operation) || !String(operation.put.key).includes("/waiting/")) return operation;
+  const value = changed(Buffer.from(operation.put.value), ({ attempts }) => ({ attempts: Number(attempts) + 1 }));
+  return { put: { ...operation.put, value } };
+}
+
+/** The bug gets the ids of the items that were postponed, and may take them out. */
+function afterPostpone(plant: (ids: Set<string>) => Disposable): Disposable {
+  const ids = new Set<string>();
+  const noting = replace(
     Attempt.prototype,
     "perform",
     (shipped) =>
       function (run) {
         return shipped.call(this, (value, job) => {
           const postpone: typeof job.postpone = (when) => {
-            using _ = plant(job.id);
+            ids.add(job.id);
             return job.postpone(when);
           };
           return run(value, { ...job, postpone });
         });
       },
   );
-}
-
-/** The bug gets the ids of the items that were postponed, and may take them out. */
-function afterPostpone(plant: (ids: Set<string>) => Disposable): Disposable {
-  const ids = new Set<string>();
-  return together(
-    inPostpone((id) => void ids.add(id)),
-    plant(ids),
-  );
+  return together(noting, plant(ids));
 }
 
 /** Replaces the way in which `transact` sends an acknowledgement. */
@@ -55,17 +76,7 @@ export const attemptBugs: readonly PlantedBug[] = [
   {
     name: "postpone counts the attempt",
     guarantee: "a postponed attempt does not count",
-    plant: () =>
-      inPostpone(() =>
-        replace(
-          QueueLayout.prototype,
-          "enqueue",
-          (shipped) =>
-            function (waiting, position) {
-              return shipped.call(this, { ...waiting, attempts: waiting.attempts + 1 }, position);
-            },
-        ),
-      ),
+    plant: () => inRequeue((requeue) => ({ ...requeue, else: requeue.else?.map(countingAttempt) })),
   },
   {
     name: "a postponed item keeps its place",
@@ -118,26 +129,13 @@ export const attemptBugs: readonly PlantedBug[] = [
   {
     name: "postpone overlooks a pending value",
     guarantee: "a pending value wins",
-    plant: () =>
-      inPostpone(() =>
-        replace(QueueLayout.prototype, "unlessReplaced", () => (_id, _fence, then) => ({ txn: { then } })),
-      ),
+    plant: () => inRequeue((requeue) => ({ then: requeue.else })),
   },
   {
     name: "postpone is not fenced",
     guarantee: "only its holder ends an attempt, once",
     run: { seed: 2 },
-    plant: () =>
-      replace(
-        Session.prototype,
-        "decide",
-        (shipped) =>
-          function (transaction, ...rest) {
-            const isPostponement =
-              String(transaction.if?.[0]?.key).includes("/held/") && "txn" in (transaction.then?.[0] ?? {});
-            return shipped.call(this, isPostponement ? { ...transaction, if: [] } : transaction, ...rest);
-          },
-      ),
+    plant: () => inPostponement((transaction) => ({ ...transaction, if: [] })),
   },
   {
     name: "tx.done leaves the item out of its commit",

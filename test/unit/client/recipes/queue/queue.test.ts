@@ -7,6 +7,7 @@ import { expect } from "chai";
 import { describe, it } from "mocha";
 import { textOf, type WorkOptions } from "../../../../../src/client/index.ts";
 import { QueueLayout } from "../../../../../src/client/recipes/queue/layout.ts";
+import * as transitions from "../../../../../src/client/recipes/queue/transitions.ts";
 import { queueStage } from "../../../../support/client/queue-stage.ts";
 import { failureOf } from "../../../../support/until.ts";
 
@@ -124,7 +125,13 @@ describe("a work queue", () => {
     const layout = new QueueLayout("q/");
     const hoursAfter = (attempt: number, backoffHours: number): number => {
       const running = { id: "a", attempt, attemptsMax: 10_000, backoffMs: backoffHours * 3_600_000 };
-      const [operation] = layout.fail(running, { error: "no" }, 0);
+      const [ending] = transitions.fail(
+        layout,
+        { key: "q/running/w/0", modRevision: 1, running },
+        { error: "no" },
+        0,
+      ).then;
+      const operation = ending !== undefined && "txn" in ending ? ending.txn.else?.[0] : undefined;
       return operation !== undefined && "put" in operation
         ? layout.dueTimeOf(String(operation.put.key)) / 3_600_000
         : Number.NaN;
