@@ -49,7 +49,7 @@ function waitBeside(stage: Stage, entry: string, destination: Destination): Prom
     await Promise.all(old.map(({ ready }) => ready));
     const current = [1, 2, 3].map(() => deployment.start(behaviour));
     const hasLogged = ({ name }: { readonly name: string }): boolean =>
-      new RegExp(`${name}: error .* is too old .* by way of Balsa 0\\.14`).test(readFileSync(logPath, "utf8"));
+      new RegExp(`${name}: error .* is too old .* by way of Balsa 0\\.15`).test(readFileSync(logPath, "utf8"));
     await eventually(giveUpMs, () => current.every(hasLogged));
     const writes = acknowledged.length + writesBeside;
     const areServing = await eventually(giveUpMs, () => acknowledged.length >= writes);

@@ -16,7 +16,7 @@ import { LargeOverwrites } from "./large-overwrites.ts";
 const writers = 4;
 const entriesUnderLoad = 200;
 const giveUpMs = 60_000;
-const advice = /by way of Balsa 0\.14/;
+const advice = /by way of Balsa 0\.15/;
 
 export async function restartChecks(stage: Stage, old: OldBuild): Promise<readonly Check[]> {
   const nodes = await startAll(await stage.createNodes(3), old.binary);

@@ -25,7 +25,7 @@ export function versionError(situation: Situation): string | null {
   if (outdated.length > 0) {
     return (
       `the Balsa at ${outdated.sort().join(", ")} is too old to share a cluster with this one. Stop this deploy, and ` +
-      "keep the instances that hold the data running. Then upgrade by way of Balsa 0.14: see docs/operate/upgrade.md"
+      "keep the instances that hold the data running. Then upgrade by way of Balsa 0.15: see docs/operate/upgrade.md"
     );
   }
   const { stage } = situation.record;

@@ -6,7 +6,7 @@
 
 /** Requests the end line in `Accept`, and announces it in `Content-Type`. */
 export const typeWithEndLine = "application/x-ndjson; end=true";
-/** Also requests each key's own `ttl` as an expiry. A node of 0.14 ignores that, but would reject a query parameter. */
+/** Also requests each key's own `ttl` as an expiry. */
 export const typeWithExpiries: string = `${typeWithEndLine}; ttl=expires`;
 export const endLine = '{"end":true}';
 

@@ -11,11 +11,10 @@ import {
   deadFolder,
   finallyFolder,
   groupFolder,
-  groupRateClusterVersion,
   itemFolder,
   ticketFolder,
 } from "../../base/queue-format.ts";
-import { groupAndBatchFolders, hasGroupRate, isGroupOrBatchKey, queuePrefixIn } from "../../base/recipe-keys.ts";
+import { groupAndBatchFolders, isGroupOrBatchKey, queuePrefixIn } from "../../base/recipe-keys.ts";
 import { keysIn } from "../../client/api/transaction.ts";
 import type { BalsaClient } from "../../client/balsa-client.ts";
 import type { WrittenTicket } from "../../client/recipes/queue/layout.ts";
@@ -27,7 +26,6 @@ type KeyValue = Pick<LoadedKey, "key" | "value">;
 export class TicketCheck {
   readonly #client: BalsaClient;
   #queue: QueueCheck | undefined;
-  #hasCheckedRates = false;
 
   constructor(client: BalsaClient) {
     this.#client = client;
@@ -41,7 +39,6 @@ export class TicketCheck {
     const name = key.slice(prefix.length);
     const isTracked = isGroupOrBatchKey(key);
     if (!isTracked && !name.startsWith(itemFolder) && !name.startsWith(deadFolder)) return;
-    if (!this.#hasCheckedRates && hasGroupRate(key, item.value)) await this.#checkRates(prefix);
     this.#queue ??= await QueueCheck.read(this.#client, prefix);
     if (isTracked) this.#queue.addTracked(name, item.value);
     else this.#queue.addOther(name);
@@ -52,18 +49,6 @@ export class TicketCheck {
     const queue = this.#queue;
     this.#queue = undefined;
     queue?.end();
-  }
-
-  /** A node rejects this put below the version for rates, even in a branch that cannot run. */
-  async #checkRates(queue: string): Promise<void> {
-    const put = { key: `${queue}${ticketFolder}-`, value: "{}", track: true, clusterVersion: groupRateClusterVersion };
-    try {
-      await this.#client.txn({ else: [{ put }] });
-    } catch (cause) {
-      if (!(cause instanceof BalsaError) || cause.code !== "ROUTE_NOT_FOUND") throw cause;
-      throw new BalsaError(cause.code, `${queue} has keys of groups or batches: ${cause.message}`);
-    }
-    this.#hasCheckedRates = true;
   }
 }
 

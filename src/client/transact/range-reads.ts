@@ -5,7 +5,6 @@
 
 import { type Item, parseItem } from "../api/item.ts";
 import { parsePage } from "../api/listing.ts";
-import { transactionRequest } from "../api/transaction.ts";
 import { expectJson, storeRevisionOf } from "../call/cluster-link.ts";
 import type { Contender } from "../call/contender.ts";
 import type { KnownCluster } from "../call/known-cluster.ts";
@@ -14,7 +13,6 @@ import { badRequest } from "../support/call-error.ts";
 import type { BufferedResponse } from "../transport/exchange.ts";
 
 const listedKeysMax = 1000;
-const rangeComparesClusterVersion = 18;
 
 /** The state that all reads of an attempt see. */
 export interface AttemptSnapshot {
@@ -45,7 +43,6 @@ export class RangeReads {
   }
 
   async listAt(snapshot: AttemptSnapshot): Promise<readonly Item[]> {
-    await this.#checkClusterVersion();
     const pairs = [`limit=${listedKeysMax + 1}`, `expired-by=${snapshot.expiredBy ?? 0}`];
     return await this.#itemsFrom(await this.#requestPast(pairs, snapshot), snapshot);
   }
@@ -74,10 +71,9 @@ export class RangeReads {
     }
   }
 
-  async #requestCurrent(pairs: readonly string[]): Promise<BufferedResponse> {
-    await this.#checkClusterVersion();
+  #requestCurrent(pairs: readonly string[]): Promise<BufferedResponse> {
     const { link } = this.#contender;
-    return await this.#contender.read((limits) => link.read("/keys", this.#withRange(pairs), limits));
+    return this.#contender.read((limits) => link.read("/keys", this.#withRange(pairs), limits));
   }
 
   /** A past revision never changes, so it needs no quorum. */
@@ -90,14 +86,6 @@ export class RangeReads {
 
   #withRange(pairs: readonly string[]): string[] {
     return [...rangePairs(this.#bounds.range), ...pairs];
-  }
-
-  /** Throws `ROUTE_NOT_FOUND` also for a run that will not commit, because earlier nodes list expired keys. */
-  async #checkClusterVersion(): Promise<void> {
-    const { link } = this.#contender;
-    if (link.cluster.version >= rangeComparesClusterVersion) return;
-    const call = transactionRequest({ if: [{ range: this.#bounds.range, count: 0, modRevisionMax: 0 }] });
-    expectJson(await this.#contender.read((limits) => link.sendRead({ ...call, ...limits })));
   }
 }
 

@@ -4,15 +4,12 @@
  */
 
 import { once } from "node:events";
-import { mkdirSync, writeFileSync } from "node:fs";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
 import { after, before, beforeEach, describe, it } from "mocha";
-import { freePortRange } from "../../../scripts/stage/ports.ts";
 import type { BalsaClient, Job } from "../../../src/client/index.ts";
-import { fillFromBackup } from "../../../src/cluster/offline/restore.ts";
 import { type BalsaNode, startNode } from "../../../src/index.ts";
-import { resolveLayout, writeIdentity } from "../../../src/storage/directory/data-directory.ts";
 import { scanBackup } from "../../../src/storage/snapshot/backup-state.ts";
 import { backupBytes, backupKey } from "../../support/backup-bytes.ts";
 import { callCli } from "../../support/cluster/call-cli.ts";
@@ -178,35 +175,5 @@ describe("the groups and batches of a queue", () => {
     expect([rejected.code, /read/.test(rejected.stderr)], rejected.stderr).to.deep.equal([1, true]);
     expect(await callCli(["import", path("plain")], { env })).to.include({ code: 0 });
     expect(await collect(node.client.keys({ prefix: "" }))).to.have.length(1);
-  });
-
-  it("are not loaded with a rate into a cluster that a silent member holds at version 16", async () => {
-    const options = { id: "n1", data: path("held") };
-    const incarnation = "1".repeat(32);
-    const identity = { nodeId: "n1", clusterId: "c".repeat(32), incarnation, begin: { kind: "bootstrap" } } as const;
-    const silent = `127.0.0.1:${await freePortRange(1)}`;
-    const members = {
-      n1: { httpAddr: "", raftAddr: "", incarnation, standing: "voter" },
-      n2: { httpAddr: silent, raftAddr: silent, incarnation: "2".repeat(32), standing: "learner" },
-    } as const;
-    mkdirSync(options.data);
-    const layout = await resolveLayout(options.data, null);
-    writeFileSync(path("made"), backupBytes([backupKey("z", "")]));
-    const scanned = await scanBackup(path("made"), false, () => undefined);
-    await fillFromBackup(layout, scanned, identity, { learners: ["n2"], members });
-    await writeIdentity(layout, identity);
-    await using held = await startNode(options);
-    await held.ready();
-    writeFileSync(path("rated"), backupBytes([backupKey("balsa/queue/q/group/YQ", '{"rateMax":1,"ratePerMs":1}')]));
-    const { code, stderr } = await callCli([
-      "snapshot",
-      "restore",
-      path("rated"),
-      "--into",
-      held.httpUrl,
-      "--overwrite",
-    ]);
-    expect([code, stderr.includes("start or remove those that are down. Under auto")], stderr).to.deep.equal([1, true]);
-    expect(await held.client.count({ prefix: "balsa/queue/" })).to.equal(0);
   });
 });

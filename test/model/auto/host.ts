@@ -175,7 +175,7 @@ export class Host {
     const { nowMs, expect, nodes } = this.#world;
     return {
       options: { name: "app", expect, dropAfterMs: 4_000, found: true, standbys: 0, ...this.#addresses },
-      process: { processId: this.#processId, mode: "staying", startedAtMs: 0, readyAtMs: null, clusterVersionMax: 16 },
+      process: { processId: this.#processId, mode: "staying", startedAtMs: 0, readyAtMs: null, clusterVersionMax: 18 },
       ageMs: nowMs - this.#recordAtMs,
       wallMs: nowMs,
       twinAgeMs: 0,

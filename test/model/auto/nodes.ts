@@ -113,7 +113,7 @@ export class Nodes {
     const { configuration } = core.disk;
     const state = end ?? (isVoter(configuration, core.id) ? "voter" : "joining");
     const leader = this.#leaderOf(node);
-    const fixed = { clusterId, state, id: core.id, heldSlots: null, clusterVersion: 16, isAccepted: true } as const;
+    const fixed = { clusterId, state, id: core.id, heldSlots: null, clusterVersion: 18, isAccepted: true } as const;
     if (leader === undefined || configuration.members[core.id] === undefined) {
       return { ...fixed, hasLeader: false, toleratesLoss: false, freeSlots: 0, voters: [], isCaughtUp: false };
     }

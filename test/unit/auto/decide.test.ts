@@ -58,19 +58,19 @@ describe("an empty instance", () => {
     const lineage = { line: 1, generation: 1, origin: { parent: null, knownGeneration: 0 } };
     expect(written(at(1, both)).stage).to.deep.equal({
       ...promised,
-      founding: { ...founding, clusterVersionMax: 16, lineage },
+      founding: { ...founding, clusterVersionMax: 18, lineage },
     });
     expect(reason(at(2, [peer(1), peer(3)]))).to.include("about to propose");
   });
 
   it("proposes the highest cluster version that every participant supports, and stores it", () => {
-    const later = { clusterVersionMax: 18 };
+    const later = { clusterVersionMax: 19 };
     const process = { ...at(1, []).process, ...later };
     const versions = [peer(3, later), peer(3)].map((third) => {
       const { stage } = parseRecord(formatRecord(written(at(1, [peer(2, later), third], { process }))));
       return (stage as Promised).founding.clusterVersionMax;
     });
-    expect(versions).to.deep.equal([18, 16]);
+    expect(versions).to.deep.equal([19, 18]);
   });
 
   it("makes five of seven instances voters", () => {

@@ -103,7 +103,7 @@ describe("an instance beside five voters", () => {
 });
 
 describe("the cluster version under auto", () => {
-  const later = { clusterVersionMax: 18 };
+  const later = { clusterVersionMax: 19 };
   const old = peer(8);
   const limitBeside = (...others: Poll[]): number => {
     const process = { ...processOf(9), ...later };
@@ -113,18 +113,18 @@ describe("the cluster version under auto", () => {
   };
 
   it("is held back by an older client, and by an address that has never responded", () => {
-    expect(limitBeside()).to.equal(18);
-    expect(limitBeside(old)).to.equal(16);
-    expect(limitBeside(down(8))).to.equal(16);
-    expect(limitBeside({ ...down(8), last: old.status })).to.equal(16);
-    expect(limitBeside({ ...down(8), last: peer(8, later).status })).to.equal(18);
+    expect(limitBeside()).to.equal(19);
+    expect(limitBeside(old)).to.equal(18);
+    expect(limitBeside(down(8))).to.equal(18);
+    expect(limitBeside({ ...down(8), last: old.status })).to.equal(18);
+    expect(limitBeside({ ...down(8), last: peer(8, later).status })).to.equal(19);
   });
 
   it("makes an older instance an error once it has risen", () => {
     const errorAt = (clusterVersion: number) =>
       versionError(newcomer([hosting(1, five, { clusterVersion }, later), old]));
-    expect(errorAt(16)).to.equal(null);
-    expect(errorAt(18)).to.include("app-8:8091 is too old for cluster version 18");
+    expect(errorAt(18)).to.equal(null);
+    expect(errorAt(19)).to.include("app-8:8091 is too old for cluster version 19");
   });
 });
 

@@ -31,7 +31,7 @@ export const voter: HostedNodeView = {
   id: "n",
   heldSlots: 5,
   voters: [],
-  clusterVersion: 16,
+  clusterVersion: 18,
   isCaughtUp: true,
   isAccepted: true,
 };
@@ -48,7 +48,7 @@ export const recordOf = (n: number, stage: Stage = { kind: "empty" }): InstanceR
 });
 
 export function processOf(n: number): ProcessView {
-  return { processId: idOf(n), mode: "staying", startedAtMs: 1_000, readyAtMs: null, clusterVersionMax: 16 };
+  return { processId: idOf(n), mode: "staying", startedAtMs: 1_000, readyAtMs: null, clusterVersionMax: 18 };
 }
 
 export function peer(n: number, changes: Partial<InstanceStatus> = {}): { address: string; status: InstanceStatus } {

@@ -13,9 +13,9 @@ function reasonOf(situation: Situation): string {
 describe("a listed instance that is too old", () => {
   it("is recognized by its highest cluster version, or by the lack of one", () => {
     const record = recordOf(2, member);
-    expect(outdatedRecordIn({ ...record, clusterVersionMax: 15 })).to.eql(record);
+    expect(outdatedRecordIn({ ...record, clusterVersionMax: 16 })).to.eql(record);
     expect(outdatedRecordIn({ ...record })).to.eql(record);
-    expect(outdatedRecordIn({ ...record, clusterVersionMax: 16 })).to.equal(null);
+    expect(outdatedRecordIn({ ...record, clusterVersionMax: 18 })).to.equal(null);
     expect(() => outdatedRecordIn({ status: "ok" })).to.throw(RangeError);
   });
 
@@ -42,7 +42,7 @@ describe("a listed instance that is too old", () => {
   });
 
   it("is logged as an error that says what to do, with or without a cluster", () => {
-    const advice = /^the Balsa at app-4:8091 is too old .* Stop this deploy.* by way of Balsa 0\.14/;
+    const advice = /^the Balsa at app-4:8091 is too old .* Stop this deploy.* by way of Balsa 0\.15/;
     expect(versionError(at(1, [outdated(4)]))).to.match(advice);
     expect(versionError(at(1, [hosting(2, [2]), outdated(4, member)], { record: recordOf(1, member) }))).to.match(
       advice,

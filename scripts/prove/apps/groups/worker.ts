@@ -22,7 +22,7 @@ async function runRow(row: Row, job: library.Job): Promise<void> {
   job.signal.throwIfAborted();
   if (fate === "die" || (fate === "fail once" && job.attempt === 1)) throw new Error("a planned failure");
   if (fate === "done") await job.done();
-  if (fate === "postpone" && isCurrent(job) && random.below(2) === 0) await postpone(job);
+  if (fate === "postpone" && random.below(2) === 0) await postpone(job);
 }
 
 /** After an error, it leaves the item to the worker's stop or crash. So no attempt of this item fails otherwise. */
@@ -33,14 +33,9 @@ async function postpone(job: library.Job): Promise<void> {
   });
 }
 
-/** Earlier releases have neither `job.postpone` nor `tx.done`. */
-function isCurrent(job: library.Job): boolean {
-  return Object.hasOwn(job, "postpone");
-}
-
 function runLastStep(batch: number, job: library.Job): Promise<void> {
   const [key, value] = [`${receiptPrefix}${batch}`, JSON.stringify(job.batch ?? null)];
-  if (!isCurrent(job) || batch % 2 === 0) return job.done([{ put: { key, value } }]);
+  if (batch % 2 === 0) return job.done([{ put: { key, value } }]);
   return client.transact((tx) => {
     tx.put(key, value);
     tx.done(job);

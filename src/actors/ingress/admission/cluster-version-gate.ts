@@ -3,7 +3,7 @@
  * Nothing that depends on the cluster version is proposed until this node has applied the entry that raises a new,
  * restored or upgraded cluster to `clusterVersionMin`. That entry is committed, so each proposal follows it in the log.
  *
- * A leader of 0.14 raises the version only once every member has responded, which may never happen. A voter whose
+ * A leader of 0.15 raises the version only once every member has responded, which may never happen. A voter whose
  * requests wait under such a leader takes over, and raises the version itself.
  *
  * A request that times out here gets `NO_LEADER`, and is not applied.

@@ -4,7 +4,7 @@
  * leader may be about to raise the version. So such a request is rejected for good only after a barrier and a delay.
  */
 
-import { type Requirement, requirementOf } from "../../../kv/requirement.ts";
+import { requiredVersionOf } from "../../../kv/requirement.ts";
 import { clusterVersionOf } from "../../../raft/members/configuration.ts";
 import { clusterVersionMax } from "../../../storage/format/cluster-version.ts";
 import type { IngressContext } from "../context.ts";
@@ -18,7 +18,7 @@ import type { HeldRequest } from "./held-requests.ts";
 const raiseMsMax = 2_000;
 
 interface VersionWait extends HeldRequest {
-  readonly requirement: Requirement;
+  readonly requiredVersion: number;
   /** Null once it is reached. */
   readonly barrier: Barrier | null;
 }
@@ -36,10 +36,10 @@ export class VersionWaits implements WaitHolder {
   /** Returns false if the request need not wait. */
   tryHold(ticket: Ticket, request: IngressRequest, deadlineMs: number): boolean {
     const version = this.#version;
-    const requirement = version < clusterVersionMax ? requirementOfRequest(request) : undefined;
-    if (requirement === undefined || requirement.version <= version) return false;
+    const requiredVersion = version < clusterVersionMax ? requiredVersionOfRequest(request) : 0;
+    if (requiredVersion <= version) return false;
     const { node, waits } = this.#context;
-    const held = { ticket, request, requestDeadlineMs: deadlineMs, holder: this, requirement };
+    const held = { ticket, request, requestDeadlineMs: deadlineMs, holder: this, requiredVersion };
     const add = (wait: VersionWait): void => waits.add(wait);
     const barrier = this.#configurations.barrier(() => {
       waits.end(ticket);
@@ -57,7 +57,7 @@ export class VersionWaits implements WaitHolder {
   release(): readonly HeldRequest[] {
     const { waits } = this.#context;
     const held = waits.heldBy(this) as readonly VersionWait[];
-    const released = held.filter(({ requirement }) => requirement.version <= this.#version);
+    const released = held.filter(({ requiredVersion }) => requiredVersion <= this.#version);
     for (const { ticket, barrier } of released) {
       barrier?.cancel();
       waits.end(ticket);
@@ -69,11 +69,11 @@ export class VersionWaits implements WaitHolder {
     barrier?.cancel();
   }
 
-  onDeadline({ ticket, barrier, requirement }: VersionWait, stopping: boolean): void {
+  onDeadline({ ticket, barrier, requiredVersion }: VersionWait, stopping: boolean): void {
     const { node, out } = this.#context;
     barrier?.cancel();
     if (stopping) return out.respond(ticket, shuttingDown);
-    const unsupported = rejectionOf(requirement);
+    const unsupported = rejectionOf(requiredVersion);
     if (barrier === null && node.nowMs - this.#leaderSinceMs >= raiseMsMax) return out.respond(ticket, unsupported);
     out.reject(ticket, "NO_LEADER", `no leader has raised the cluster version in time; ${unsupported.detail}`);
   }
@@ -83,16 +83,16 @@ export class VersionWaits implements WaitHolder {
   }
 }
 
-function requirementOfRequest(request: IngressRequest): Requirement | undefined {
-  if (request.kind === "read") return request.requirement;
-  if (request.kind !== "write" || request.operation.kind !== "txn") return undefined;
-  return requirementOf(request.operation.transaction);
+function requiredVersionOfRequest(request: IngressRequest): number {
+  if (request.kind === "read") return request.requiredVersion ?? 0;
+  if (request.kind !== "write" || request.operation.kind !== "txn") return 0;
+  return requiredVersionOf(request.operation.transaction);
 }
 
-function rejectionOf({ feature, version }: Requirement): RequestRejection {
+function rejectionOf(version: number): RequestRejection {
   return rejection(
     "ROUTE_NOT_FOUND",
-    `${feature} need cluster version ${version}: upgrade every member to Balsa 0.15 or later, and start or ` +
-      "remove those that are down. Under auto, this holds for every address in the list of peers",
+    `this call needs cluster version ${version}: upgrade every member, and start or remove those that are down. ` +
+      "Under auto, this holds for every address in the list of peers",
   );
 }

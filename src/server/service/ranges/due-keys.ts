@@ -11,8 +11,6 @@
 import { keyName } from "../../../kv/rows/keys.ts";
 import { expiresAtOfRow } from "../../../kv/rows/record.ts";
 import type { ReadView } from "../../../kv/state-view.ts";
-import { clusterVersionOf } from "../../../raft/members/configuration.ts";
-import { overdueListingsClusterVersion } from "../../../storage/format/cluster-version.ts";
 import type { Backend } from "../backend.ts";
 
 /** More overdue keys than this are a backlog. */
@@ -41,8 +39,7 @@ interface Window {
  * `arrivedAt` is this node's wall time from before it requested that index. With a later time, the read could miss a key
  * that was renewed in time, at a revision which this node has not applied yet.
  */
-export function overdueTimeOf(backend: Pick<Backend, "node" | "counter">, arrivedAt: number): number {
-  if (clusterVersionOf(backend.node.leadership.configuration) < overdueListingsClusterVersion) return 0;
+export function overdueTimeOf(backend: Pick<Backend, "counter">, arrivedAt: number): number {
   return Math.max(0, Math.min(Math.floor(arrivedAt), backend.counter("leaderWallMs")));
 }
 

@@ -88,7 +88,7 @@ export class Cores {
     standbysMax: number,
     founding: Parameters<typeof found>[1] | null,
   ): Core {
-    const options = optionsOf(nodeId, { ...compactsAll, incarnation, standbysMax, clusterVersionLimit: 16 });
+    const options = optionsOf(nodeId, { ...compactsAll, incarnation, standbysMax, clusterVersionLimit: 18 });
     const core = new Core(options, emptyConfiguration);
     core.clusterId = clusterId;
     core.stateOf = ({ lastIncludedIndex }) => this.#states.get(`${clusterId}.${lastIncludedIndex}`) ?? [];

@@ -7,7 +7,7 @@ import { SteppedNode } from "../../../support/actors/stepped-node.ts";
 import { joining, outcomeOf, put } from "../../../support/actors/three-voters.ts";
 import { MemoryLogFiles } from "../../storage/log/memory-log-files.ts";
 
-describe("a voter under a leader that stays below cluster version 16", () => {
+describe("a voter under a leader that stays below cluster version 18", () => {
   it("takes over, raises the version, and applies the write that has waited", async () => {
     const cluster = new SteppedCluster();
     const config = configOf("n1", true);

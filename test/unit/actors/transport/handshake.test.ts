@@ -127,10 +127,10 @@ describe("the handshake", () => {
   });
 
   it("is not repeated for a node of peer protocol 2, and the log says what to do", async () => {
-    const dialing = await startNode("n2", { clusterVersionMax: 16, clusterLevel: () => 16 });
+    const dialing = await startNode("n2", { clusterVersionMax: 18, clusterLevel: () => 18 });
     const { hellos, address } = await olderNode();
     dialing.links.setPeers(new Map([["n1", address]]));
-    expect(await dialing.line("reject each other")).to.include("by way of Balsa 0.14");
+    expect(await dialing.line("reject each other")).to.include("by way of Balsa 0.15");
     expect(new Set(hellos.map(([, version]) => version))).to.deep.equal(new Set([3]));
   });
 
@@ -140,16 +140,16 @@ describe("the handshake", () => {
     peer.socket.write(encodeFrame(["balsa-peer", 2, "c1", "n2", "n1", "inc-n2", "messages", "127.0.0.1:9", 0]));
     const response = decodeUntrusted((await peer.frame()) ?? new Uint8Array(0), defaultCodecLimits) as unknown[];
     expect(response.slice(0, 4)).to.deep.equal(["balsa-peer", 3, false, "wrongProtocol"]);
-    expect(response[4]).to.include("by way of Balsa 0.14");
-    expect(await accepting.line("is rejected")).to.include("by way of Balsa 0.14");
+    expect(response[4]).to.include("by way of Balsa 0.15");
+    expect(await accepting.line("is rejected")).to.include("by way of Balsa 0.15");
   });
 
-  it("of a node that reads less than cluster version 16 is rejected, and both sides log what to do", async () => {
-    const accepting = await startNode("n1", { clusterVersionMax: 16, clusterLevel: () => 16 });
-    const dialing = await startNode("n2", { clusterVersionMax: 15 });
+  it("of a node that reads less than cluster version 18 is rejected, and both sides log what to do", async () => {
+    const accepting = await startNode("n1", { clusterVersionMax: 18, clusterLevel: () => 18 });
+    const dialing = await startNode("n2", { clusterVersionMax: 16 });
     dialing.connectTo(accepting);
     for (const node of [accepting, dialing])
-      expect(await node.line("n2 reads formats up to cluster version 15")).to.include("by way of Balsa 0.14");
+      expect(await node.line("n2 reads formats up to cluster version 16")).to.include("by way of Balsa 0.15");
   });
 
   it("announces the node's highest cluster version, which accompanies all its messages", async () => {

@@ -5,8 +5,7 @@
 
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { BalsaClient, type KeyRange, type OpenTransaction, textOf } from "../../../../src/client/index.ts";
-import { startFakeNode } from "../../../support/client/fake-node.ts";
+import { type KeyRange, type OpenTransaction, textOf } from "../../../../src/client/index.ts";
 import { failureOf } from "../../../support/until.ts";
 import { gate, useStage } from "./support.ts";
 
@@ -146,24 +145,6 @@ describe("tx.list", () => {
     expect(String(await impatient)).to.contain('the contended range is { start: "r/", end: "r0" }');
     resumed.open();
     await slow;
-  });
-
-  it("names the upgrade at a node of 0.14, and sends nothing else", async () => {
-    const detail = 'if[0] has the field "range", which is unknown there';
-    const node = await startFakeNode((_, response) => {
-      response.writeHead(400, { "content-type": "application/problem+json" });
-      response.end(JSON.stringify({ status: 400, code: "BAD_REQUEST", detail, outcome: "not-applied" }));
-    });
-    const client = new BalsaClient({ endpoints: [node.endpoint] });
-    try {
-      const error = await failureOf(client.transact(async (tx) => tx.putJson("a", await pairsIn(tx))));
-      expect(error).to.include({ code: "ROUTE_NOT_FOUND", outcome: "not-applied" });
-      expect(String(error)).to.contain("upgrade every member to Balsa 0.15");
-      expect(node.requests).to.have.length(1);
-    } finally {
-      client.close();
-      await node.close();
-    }
   });
 });
 

@@ -183,7 +183,7 @@ describe("http: a cluster that has just been restored with its tokens", () => {
       // This completes after the write has started to wait.
       await sendRequest(node.port, "PUT", "/key/b/1", { ...writer, body: "v" });
       expect(node.sentToRaft.filter(({ kind }) => kind === "propose")).to.deep.equal([]);
-      node.configuration = { ...node.configuration, level: 16 };
+      node.configuration = { ...node.configuration, level: 18 };
       node.sendLeadership();
       expect((await early).status).to.equal(204);
     } finally {

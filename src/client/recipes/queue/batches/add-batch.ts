@@ -6,7 +6,6 @@
 
 import { bytesOf } from "../../../../base/bytes.ts";
 import { BalsaError } from "../../../../base/errors/balsa-error.ts";
-import { groupRateClusterVersion } from "../../../../base/queue-format.ts";
 import {
   type Compare,
   type Operation,
@@ -99,9 +98,7 @@ class BatchAdder {
     const operations = last === undefined ? [] : writeFinally(finallyKeyIn(last.queue, layout, keys), last.json);
     // The read lets the node check the permission that a repeat of the call needs.
     operations.push({ get: { key: keys.counts } });
-    // A cluster without the rates of groups has to reject the first transaction, even if its items have none.
-    const clusterVersion = items.some(({ settings }) => settings.group?.rate) ? groupRateClusterVersion : undefined;
-    operations.push({ put: { key: keys.counts, value: JSON.stringify(record), track: true, clusterVersion } });
+    operations.push({ put: { key: keys.counts, value: JSON.stringify(record), track: true } });
     const step = this.#stepOf([isAbsent(keys.counts)], operations, { token, added: 0 });
     // The nodes accept or reject a batch of one transaction as a whole.
     if (step.to.added < items.length) await this.#checkLargestValue();

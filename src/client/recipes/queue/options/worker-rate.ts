@@ -11,7 +11,7 @@ export function encodeWorkerValue(rate: Rate | undefined): string {
   return rate === undefined ? "busy" : `busy:${rate.max}/${rate.perMs}`;
 }
 
-/** Undefined for a worker without a rate, and for one of a release before 0.15. */
+/** Undefined for a worker without a rate. */
 export function rateOfWorker(value: Uint8Array): Rate | undefined {
   const [, max, perMs] = /^busy:(\d+)\/(\d+)/.exec(textOf(value)) ?? [];
   return max === undefined ? undefined : { max: Number(max), perMs: Number(perMs) };

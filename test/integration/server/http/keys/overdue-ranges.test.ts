@@ -162,12 +162,9 @@ describe("a range with overdue keys", () => {
     expect([await listed(), await client.count(range)]).to.deep.equal([["p/b", "p/d/2"], 2]);
   });
 
-  it("has them for a stale read, a given revision, and a cluster with an older node", async () => {
+  it("has them for a stale read and a given revision", async () => {
     const sizes = async (options = {}) => [(await listed(options)).length, await client.count(range, options)];
     expect([...(await sizes({ level: "stale" })), ...(await sizes({ revision: 1 }))]).to.deep.equal([6, 6, 6, 6]);
-    node.configuration = { ...node.configuration, level: 16 };
-    node.sendLeadership();
-    expect(await sizes()).to.deep.equal([6, 6]);
   });
 
   for (const delimiter of [undefined, "|"]) {

@@ -54,10 +54,9 @@ describe("ingress at cluster version 15", () => {
 });
 
 describe("ingress at cluster version 16", () => {
-  const requirement = { version: 18, feature: "tests" };
   for (const [what, request] of [
     ["a put in a nested branch", later],
-    ["a read", { kind: "read", stale: true, minRevision: 0, redirect: false, requirement }],
+    ["a read", { kind: "read", stale: true, minRevision: 0, redirect: false, requiredVersion: 18 }],
   ] as const) {
     it(`rejects ${what} that needs version 18 two seconds after it has caught up, and never proposes it`, () => {
       const stepper = start();
@@ -67,7 +66,7 @@ describe("ingress at cluster version 16", () => {
       expect(waited.flatMap((effects) => [...proposals(effects), ...effects.responses])).to.deep.equal([]);
       const outcome = stepper.tickAt(2_300).responses[0]?.outcome;
       expect(outcome).to.include({ code: "ROUTE_NOT_FOUND" });
-      expect(outcome).to.have.property("detail").that.includes("version 18: upgrade every member to Balsa 0.15");
+      expect(outcome).to.have.property("detail").that.includes("version 18: upgrade every member");
       expect(stepper.step(ledAt(18))).to.deep.include({ toRaft: [], responses: [] });
     });
   }
@@ -83,23 +82,6 @@ describe("ingress at cluster version 16", () => {
     stepper.step(stepper.request(later, 60_000));
     expect(proposals(stepper.step(ledAt(18))).map(sequencesOf)).to.deep.equal([[1, 2]]);
     expect(stepper.tickAt(5_000).responses).to.deep.equal([]);
-  });
-
-  it("holds a ticket with a rate until version 18, even if its put names no version", () => {
-    const stepper = start();
-    const value = new TextEncoder().encode('{"group":"YQ","concurrency":1,"rateMax":1,"ratePerMs":1}');
-    catchUp(stepper, stepper.step(stepper.request(write({ success: [{ ...put, value, track: true }] }), 60_000)));
-    expect(proposals(stepper.step(ledAt(17)))).to.deep.equal([]);
-    expect(proposals(stepper.step(ledAt(18))).map(sequencesOf)).to.deep.equal([[1]]);
-  });
-
-  it("holds a nested compare of a range until version 18", () => {
-    const stepper = start();
-    const compares = [{ range: { from: key, to: null }, count: 0, modRevisionMax: 0, expiredBy: 0 }];
-    const request = write({ success: [put, { kind: "txn", transaction: { ...empty, compares } }] });
-    catchUp(stepper, stepper.step(stepper.request(request, 60_000)));
-    expect(proposals(stepper.step(ledAt(17)))).to.deep.equal([]);
-    expect(proposals(stepper.step(ledAt(18))).map(sequencesOf)).to.deep.equal([[1]]);
   });
 
   it("advises a retry if it may only be behind", () => {

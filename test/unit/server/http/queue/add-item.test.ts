@@ -5,7 +5,7 @@ import { BalsaClient } from "../../../../../src/client/index.ts";
 import { sendRequest } from "../../../../support/server/client.ts";
 import { FakeNode } from "../../../../support/server/fake-node.ts";
 import { addToken } from "../../../../support/server/tokens.ts";
-import { failureOf, untilTrue } from "../../../../support/until.ts";
+import { untilTrue } from "../../../../support/until.ts";
 
 describe("http: adding an item to a queue", () => {
   let node: FakeNode;
@@ -50,20 +50,6 @@ describe("http: adding an item to a queue", () => {
     for (const body of bodies)
       statuses.push((await sendRequest(node.port, "POST", "/queue/jobs/items", { headers, body })).status);
     expect([statuses, await client.queue("jobs").count("waiting")]).to.deep.equal([[400, 400, 200, 200], 2]);
-  });
-
-  it("takes uniqueFor at version 16, and adds nothing of a call that has a rate", async () => {
-    node.configuration = { ...node.configuration, level: 16 };
-    node.sendLeadership();
-    await add("?id=a&uniqueFor=1h", "job");
-    const plain = Array.from({ length: 200 }, (_, value) => ({ value, id: `${value}`, uniqueFor: "1h" }));
-    const grouped = { value: 0, group: { id: "a", concurrency: 1, rate: { max: 1, per: "1s" } } };
-    const failure = await failureOf(client.queue("jobs").addMany([...plain, grouped]));
-    expect(failure).to.include({ code: "ROUTE_NOT_FOUND", outcome: "not-applied" });
-    expect(String(failure)).to.include("upgrade");
-    expect(await client.queue("jobs").count("waiting")).to.equal(1);
-    await client.queue("jobs").addMany(plain);
-    expect(await client.queue("jobs").count("waiting")).to.equal(201);
   });
 
   it("dates the item that it moves to the front of a line, which then overtakes no due item", async () => {

@@ -19,8 +19,6 @@ describe("http: a transaction's ranges without a limit", function () {
 
   beforeEach(async () => {
     node = await FakeNode.start();
-    node.configuration = { ...node.configuration, level: 16 };
-    node.sendLeadership();
     client = new BalsaClient({ endpoints: [`http://127.0.0.1:${node.port}`], timeoutMs: 50_000 });
     filled = 0;
   });

@@ -5,7 +5,6 @@
 
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { MemoryTransport } from "../../../../../../src/testing/memory-transport.ts";
 import { drain, itemsOf, numbersBelow, queueKeys, withFinally } from "../../../../../support/client/batch-stage.ts";
 import { queueStage } from "../../../../../support/client/queue-stage.ts";
 import { collect } from "../../../../../support/streams.ts";
@@ -57,28 +56,6 @@ describe("the items of a batch", () => {
       ["end", false],
     ]);
     expect(stage.requests.filter((request) => request.includes("ticket"))).to.deep.equal([]);
-  });
-
-  it("give batchId to their jobs before cluster version 18 too, even if the first read fails", async () => {
-    await stage.queue.addBatch("b", itemsOf(2));
-    // The stage restores this method after the test.
-    const send = Reflect.get(MemoryTransport.prototype, "request");
-    MemoryTransport.prototype.request = async function (request) {
-      const response = await send.call(this, request);
-      return { ...response, headers: new Map(response.headers).set("balsa-cluster-version", "17") };
-    };
-    const isTicketRead = (request: string): boolean => request.includes("ticket%2F");
-    stage.losesRequest = isTicketRead;
-    const seen: unknown[] = [];
-    stage.work((value, job) => void seen.push([value, job.attempt, job.batchId]), {}, stage.cluster.connect());
-    await stage.cluster.advance("1m");
-    expect(seen).to.deep.equal([]);
-    stage.losesRequest = () => false;
-    await stage.cluster.advance("1m");
-    expect(seen).to.deep.equal([
-      [0, 1, "b"],
-      [1, 1, "b"],
-    ]);
   });
 
   it("are listed apart from those of others", async () => {
