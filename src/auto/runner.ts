@@ -1,7 +1,7 @@
 /**
  * @module
- * Runs the instance of a directory while this process has its lock. Otherwise follows the process that has it, and keeps
- * trying to take over.
+ * The I/O around `stepRunner` and `stepStop`. Runs the instance of a directory while this process has its lock. Otherwise
+ * follows the process that has it, and keeps trying to take over.
  */
 
 import { randomBytes } from "node:crypto";
@@ -9,6 +9,7 @@ import { onAbort } from "../base/async/abort.ts";
 import { withCleanup } from "../base/async/cleanup.ts";
 import { type ClockTimer, realClock } from "../base/async/clock.ts";
 import { sleep } from "../base/async/timer.ts";
+import { assert } from "../base/errors/assert.ts";
 import { StartError } from "../base/errors/balsa-error.ts";
 import { codeOf, messageOf } from "../base/errors/caught.ts";
 import { type Logger, loggerOf } from "../base/logger.ts";
@@ -37,23 +38,30 @@ import {
   deadlinesAt,
   isSuspended,
   needsBackup,
-  newStop,
   type StopContext,
   type StopEffect,
   type StopInput,
   type StopState,
   stepStop,
 } from "./hand-over/stop.ts";
-import { Instance } from "./instance.ts";
+import { Instance, type InstanceConfig } from "./instance.ts";
 import { type LeaveOutcome, removalMs } from "./loop/leaving.ts";
 import { listFailureOf } from "./loop/list.ts";
 import { isLineDue, newWaitLog } from "./loop/wait-log.ts";
+import {
+  isTakingOver,
+  newRunner,
+  type RunnerContext,
+  type RunnerInput,
+  type RunnerState,
+  type RunnerTask,
+  stepRunner,
+} from "./runner-step.ts";
 import { AddressWait } from "./setup/address-wait.ts";
 import { chooseAloneAddresses } from "./setup/alone.ts";
 import { isReady } from "./setup/owner-probes.ts";
 
 const retryMs = 200;
-const conflictsMax = 8;
 
 export interface RunnerConfig
   extends Pick<
@@ -98,7 +106,6 @@ export class InstanceRunner {
   readonly ready: Promise<Owner> = this.#ready.promise;
   /** Aborts with a StartError once another directory has taken the path. This process then only waits for `stop`. */
   readonly replaced: AbortSignal;
-  /** Also in a process without the lock, which would otherwise take the other directory over. */
   readonly #directoryWatch: DirectoryWatch;
   readonly #config: RunnerConfig;
   readonly #log: Logger;
@@ -110,23 +117,18 @@ export class InstanceRunner {
   readonly #abandonment = { attempt: new AbortController(), node: new AbortController() };
   readonly #waitLog = newWaitLog();
   readonly #host: RunnerHost | undefined;
-  readonly #stopState: StopState;
+  readonly #state: RunnerState;
   #tickTimer: ClockTimer | null = null;
   /** Ends the current instance: for good, or for a suspension. */
   #interruption = new AbortController();
   #releaseFailures: () => void = () => undefined;
-  #instance: Instance | null = null;
+  /** The result of the task `prepare`. */
+  #prepared: Pick<InstanceConfig, "cluster" | "options" | "record" | "list" | "credentials"> | null = null;
   /** Also after it has ended. */
   #lastInstance: Instance | null = null;
   #owner: Owner | null = null;
-  #readyAtMs: number | null = null;
   #list: PeerList | null = null;
-  #hasLock = false;
   #release: (() => void | Promise<void>) | null = null;
-  /** Whether the last attempt at the lock has succeeded. After a failure, the lock is free until the next attempt. */
-  #isOwner = false;
-  /** Set when the wait for a take-over has timed out. */
-  #hasGivenUp = false;
 
   constructor(config: RunnerConfig, host?: RunnerHost) {
     this.#config = config;
@@ -135,7 +137,7 @@ export class InstanceRunner {
     this.#directoryWatch = DirectoryWatch.open(config.directory.root);
     this.replaced = this.#directoryWatch.replaced;
     onAbort(this.replaced, () => this.#interruption.abort());
-    this.#stopState = newStop({ graceMs: config.graceMs, stopAtMs: null, restore: config.backups?.restore === true });
+    this.#state = newRunner({ graceMs: config.graceMs, stopAtMs: null, restore: config.backups?.restore === true });
     this.siblings = new Siblings(config.directory.root);
   }
 
@@ -161,14 +163,30 @@ export class InstanceRunner {
     return instance?.endpoints ?? this.#owner?.endpoints ?? [];
   }
 
-  /**
-   * Whether this process starts the directory's node, or has to because the last owner relies on it. A node that has
-   * neither a vote to hand over nor a backup to save does not count.
-   */
+  /** See `isTakingOver`. */
   get isTakingOver(): boolean {
-    if (!this.#isReady || this.#hasGivenUp || this.#interruption.signal.aborted) return false;
-    if (this.#owner?.isLone === true && this.#config.backups?.restore !== true) return false;
-    return this.#instance?.isStarting ?? (this.#hasLock || this.siblings.isPassedOn);
+    return isTakingOver(this.#state, {
+      isInterrupted: this.#interruption.signal.aborted,
+      isLone: this.#owner?.isLone === true,
+      isStarting: this.#instance?.isStarting === true,
+      isPassedOn: () => this.siblings.isPassedOn,
+    });
+  }
+
+  get #instance(): Instance | null {
+    return this.#state.phase === "running" ? this.#lastInstance : null;
+  }
+
+  get #hasLock(): boolean {
+    return this.#state.lock === "held";
+  }
+
+  get #isOwner(): boolean {
+    return this.#state.lock !== "foreign";
+  }
+
+  get #stopState(): StopState {
+    return this.#state.stop;
   }
 
   /** The last list that this process has read, or else the last owner. */
@@ -191,8 +209,17 @@ export class InstanceRunner {
     };
   }
 
+  get #context(): RunnerContext {
+    const watch = this.#directoryWatch;
+    return {
+      replacement: () => (watch.isReplaced() ? { cause: this.replaced.reason } : null),
+      absence: () => (watch.isMissing ? { cause: missingDirectoryError(this.#config.directory.root) } : null),
+      hasNewerOffer: () => this.siblings.hasNewerOffer,
+    };
+  }
+
   get #isReady(): boolean {
-    return this.#readyAtMs !== null;
+    return this.#state.readyAtMs !== null;
   }
 
   /** Runs until `stop`, and then saves the final backup. Until `markReady`, a failure ends it. */
@@ -201,20 +228,16 @@ export class InstanceRunner {
     this.notify({ kind: "tick" });
     const { backups } = this.#config;
     if (backups?.restore === true) void keepPortable(backups.destination, this.#ended.signal);
-    try {
-      await this.#runUntilStopped();
-    } finally {
-      this.#tickTimer?.cancel();
-      const saved = this.#stop.signal.aborted ? this.#step({ kind: "idle" }) : Promise.resolve();
-      const end = async (): Promise<void> => {
-        this.#ended.abort();
-        // The last change file may be the only copy of its writes.
-        if (this.finalOutcome === "failed") await this.#lastInstance?.awaitUploads();
-        this.#lastInstance?.endShipping();
-        await this.#unlock();
-      };
-      await withCleanup(saved, end).finally(() => this.#directoryWatch.close());
+    let task = stepRunner(this.#state, { kind: "round" }, this.#context);
+    while (task.kind !== "end") {
+      const input = await this.#performTask(task).catch((cause: unknown): RunnerInput => {
+        const isConflict = this.#config.given.http === undefined && codeOf(cause) === "EADDRINUSE";
+        return { kind: "failed", cause, isConflict };
+      });
+      task = stepRunner(this.#state, input, this.#context);
     }
+    await this.#end(task.savesBackup);
+    if (task.failure !== null) throw task.failure.cause;
   }
 
   /** Passes an event to `stepStop`, and starts its effects before it returns. */
@@ -247,7 +270,7 @@ export class InstanceRunner {
   }
 
   markReady(atMs: number): void {
-    this.#readyAtMs = atMs;
+    this.#state.readyAtMs = atMs;
     this.#logWaiting(null);
   }
 
@@ -274,7 +297,7 @@ export class InstanceRunner {
     const deadlineMs = realClock.monotonic() + waitMs;
     while (this.isTakingOver && realClock.monotonic() < deadlineMs) await sleep(retryMs / 10);
     if (!this.isTakingOver) return;
-    this.#hasGivenUp = true;
+    this.#state.hasGivenUp = true;
     const { directory, backups } = this.#config;
     const risk = `it may stay a member${backups?.restore === true && !this.#isOwner ? ", and save no final backup" : ""}`;
     this.#log.error(`the node in ${directory.root} is not up after ${waitMs / 1_000} s: ${risk}`);
@@ -302,14 +325,13 @@ export class InstanceRunner {
 
   /** Instead of `run`: finishes an abandoned take-over, and stops. */
   async resume({ hasLock, addresses, time }: AbandonedStart): Promise<Resumed> {
-    this.#hasLock = hasLock;
-    this.#isOwner = hasLock;
+    this.#state.lock = hasLock ? "held" : "foreign";
     this.#stopState.plan = { ...this.#stopState.plan, graceMs: time.graceMs, stopAtMs: time.stopAtMs };
     this.#list = new PeerList(this.#config.peers, addresses);
     this.markReady(this.#config.startedAtMs);
     this.notify({ kind: "closing" });
     await Promise.all([this.run(), this.awaitNode().then(() => this.notify({ kind: "stop" }))]);
-    const isHandedOver = this.#lastInstance?.ending.isHandedOver ?? !(this.#isOwner || this.#hasGivenUp);
+    const isHandedOver = this.#lastInstance?.ending.isHandedOver ?? !(this.#isOwner || this.#state.hasGivenUp);
     return { isHandedOver, backup: this.finalOutcome };
   }
 
@@ -321,7 +343,7 @@ export class InstanceRunner {
     const { dueAtMs } = state;
     const effects = stepStop(state, input, context);
     if (input.kind === "tick" || state.dueAtMs !== dueAtMs) this.#tickAfter(state.dueAtMs - context.nowMs);
-    await Promise.all(effects.map((effect) => this.#perform(effect)));
+    await Promise.all(effects.map((effect) => this.#performEffect(effect)));
   }
 
   #tickAfter(ms: number): void {
@@ -330,7 +352,7 @@ export class InstanceRunner {
     this.#tickTimer = Number.isFinite(ms) ? realClock.setTimer(Math.round(ms), tick).unref() : null;
   }
 
-  async #perform(effect: StopEffect): Promise<void> {
+  async #performEffect(effect: StopEffect): Promise<void> {
     switch (effect.kind) {
       case "markClosing":
         this.siblings.withdraw();
@@ -364,49 +386,46 @@ export class InstanceRunner {
     }
   }
 
-  async #staySuspended(): Promise<void> {
-    // An error of the program's `log` must not release the lock.
-    await this.#step({ kind: "idle" }).catch(() => undefined);
-    await sleep(retryMs, this.#stop.signal, { background: isTestRunner() });
-  }
-
-  /** After `markReady`, failures are logged, and it tries again. */
-  async #runUntilStopped(): Promise<void> {
-    const { signal } = this.#stop;
-    const { given } = this.#config;
-    let conflicts = 0;
-    while (!signal.aborted) {
-      if (this.#directoryWatch.isReplaced()) return await this.#stayStopped();
-      try {
-        await (isSuspended(this.#stopState) ? this.#staySuspended() : this.#runOrFollow());
-      } catch (cause) {
-        if (this.#directoryWatch.isReplaced()) return await this.#stayStopped();
-        // Instances on one machine may choose the same free entry of the list at the same time.
-        const isConflict = given.http === undefined && codeOf(cause) === "EADDRINUSE";
-        const mayRetry = this.#isReady || (isConflict && ++conflicts <= conflictsMax);
-        if (!mayRetry || signal.aborted) throw cause;
-        this.#logWaiting(`this process cannot run the instance: ${messageOf(cause)}`);
+  async #performTask(task: Exclude<RunnerTask, { kind: "end" }>): Promise<RunnerInput> {
+    switch (task.kind) {
+      case "tryLock":
+        this.#release = await this.#config.directory.tryLock(this.#abandonment.attempt.signal);
+        return { kind: "lockTried", hasLock: this.#release !== null };
+      case "follow":
+        await this.#followOwner();
+        break;
+      case "prepare":
+        return await this.#prepare();
+      case "run":
+        await this.#runInstance();
+        break;
+      case "backOff":
+        this.#logWaiting(`this process cannot run the instance: ${messageOf(task.cause)}`);
         await this.#unlock();
-      }
-      await sleep(retryMs, this.#interruption.signal, { background: isTestRunner() });
+        break;
+      case "idle":
+        // An error of the program's `log` must not release the lock.
+        await this.#step({ kind: "idle" }).catch(() => undefined);
+        await sleep(retryMs, this.#stop.signal, { background: isTestRunner() });
+        break;
+      case "pause":
+        await sleep(retryMs, this.#interruption.signal, { background: isTestRunner() });
+        return { kind: "round" };
     }
+    return { kind: "done" };
   }
 
-  /** The client stays open, and can use the other members. */
-  async #stayStopped(): Promise<void> {
-    if (!this.#isReady) this.replaced.throwIfAborted();
-    // A suspension holds the failures of the client's calls until the next `idle`.
-    while (!this.#stop.signal.aborted) await this.#staySuspended();
-  }
-
-  async #runOrFollow(): Promise<void> {
-    if (this.#directoryWatch.isMissing) throw missingDirectoryError(this.#config.directory.root);
-    if (!this.#hasLock && (this.#isOwner || !this.siblings.hasNewerOffer)) {
-      this.#release = await this.#config.directory.tryLock(this.#abandonment.attempt.signal);
-      this.#hasLock = this.#release !== null;
-      this.#isOwner = this.#hasLock;
-    }
-    await (this.#hasLock ? this.#runInstance() : this.#followOwner());
+  async #end(savesBackup: boolean): Promise<void> {
+    this.#tickTimer?.cancel();
+    const saved = savesBackup ? this.#step({ kind: "idle" }) : Promise.resolve();
+    const release = async (): Promise<void> => {
+      this.#ended.abort();
+      // The last change file may be the only copy of its writes.
+      if (this.finalOutcome === "failed") await this.#lastInstance?.awaitUploads();
+      this.#lastInstance?.endShipping();
+      await this.#unlock();
+    };
+    await withCleanup(saved, release).finally(() => this.#directoryWatch.close());
   }
 
   /** A lock that the main thread has abandoned stays until the process ends. */
@@ -414,7 +433,7 @@ export class InstanceRunner {
     const release = this.#release;
     if (release === null) return;
     this.#release = null;
-    this.#hasLock = false;
+    this.#state.lock = "released";
     await release();
   }
 
@@ -449,8 +468,8 @@ export class InstanceRunner {
     this.#ready.resolve(owner);
   }
 
-  async #runInstance(): Promise<void> {
-    const { peers, cluster, given, isAlone, backups, environment, directory, startedAtMs } = this.#config;
+  async #prepare(): Promise<RunnerInput> {
+    const { peers, cluster, given, isAlone, environment, directory } = this.#config;
     const isPrivate = environment.isPrivate === true;
     // Beside the lock, the file of a killed node would have commands send the token to its former port.
     if (isPrivate) removeLocalEndpoint(directory.root);
@@ -459,7 +478,7 @@ export class InstanceRunner {
     const list = new PeerList(source, this.#knownPeers);
     this.#list = list;
     const addresses = alone ?? (await this.#awaitAddresses(list));
-    if (addresses === null) return;
+    if (addresses === null) return { kind: "done" };
     requireSecured(this.#config.options, [addresses.http, addresses.raft]);
     this.#directoryWatch.requireSame();
     const stored = await directory.readRecord();
@@ -476,34 +495,38 @@ export class InstanceRunner {
     };
     const options = { ...this.#config.options, ...addresses, ...own };
     const credentials = await NodeCredentials.read(options, { admitsAnyNode: true });
+    const advertised = { httpAddr: addresses.advertiseHttp, raftAddr: addresses.advertiseRaft };
+    this.#prepared = { cluster: { ...cluster, ...advertised }, options, record, list, credentials };
+    return { kind: "prepared" };
+  }
+
+  async #runInstance(): Promise<void> {
+    const { given, isAlone, backups, environment, directory, startedAtMs } = this.#config;
+    const prepared = this.#prepared;
+    assert(prepared !== null, "an instance is prepared before it runs");
     this.#lastInstance?.endShipping();
-    this.#instance = new Instance({
-      cluster: { ...cluster, httpAddr: addresses.advertiseHttp, raftAddr: addresses.advertiseRaft },
-      options,
+    const instance = new Instance({
+      ...prepared,
       environment: { ...environment, abandoned: this.#abandonment.node.signal },
       directory,
       directoryWatch: this.#directoryWatch,
-      record,
-      list,
-      credentials,
       siblings: this.siblings,
       isAlone: isAlone === true,
       isHttpGiven: given.http !== undefined,
       backups,
       nodeObstacle: this.#nodeObstacle,
       startedAtMs,
-      readyAtMs: this.#readyAtMs,
+      readyAtMs: this.#state.readyAtMs,
       onReady: this.#ready.resolve,
       deadlines: () => this.deadlines,
       isSuspended: () => isSuspended(this.#stopState),
     });
-    this.#lastInstance = this.#instance;
-    if (this.#stopState.mode !== "staying") this.#instance.markClosing();
+    this.#lastInstance = instance;
+    if (this.#stopState.mode !== "staying") instance.markClosing();
     try {
-      await this.#instance.run(this.#interruption.signal);
+      await instance.run(this.#interruption.signal);
     } finally {
-      this.#instance = null;
-      credentials.close();
+      prepared.credentials.close();
     }
   }
 

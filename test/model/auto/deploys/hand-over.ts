@@ -1,6 +1,6 @@
 /**
  * @module
- * Performs the tasks of `stepLeaving` for a simulated process, which has no siblings.
+ * Performs the tasks of `stepLeaving` for a simulated process.
  */
 
 import type { DepartingNode } from "../../../../src/auto/decide/departure.ts";
@@ -18,6 +18,7 @@ import { type OwnProcess, startRound, surveyedPolls } from "../../../../src/auto
 import type { Observation } from "../../../../src/cluster/join/observation.ts";
 import type { SimMember } from "./member.ts";
 import type { Network } from "./network.ts";
+import type { SimSiblings } from "./siblings.ts";
 import type { Sender } from "./store.ts";
 import { pause, type Work, type World } from "./world.ts";
 
@@ -25,6 +26,7 @@ export interface HandOver {
   readonly world: World;
   readonly member: SimMember;
   readonly network: Network;
+  readonly siblings: SimSiblings;
   readonly own: OwnProcess;
   readonly observe: () => Observation;
   readonly limits: LeaveLimits;
@@ -51,7 +53,7 @@ function* perform(task: Exclude<LeavingTask, { kind: "end" }>, host: HandOver): 
   const hasLeft = (): boolean => member.state.isAwaited && member.state.outcome !== null;
   switch (task.kind) {
     case "passOn":
-      return { kind: "offered", isPassedOn: false };
+      return { kind: "offered", isPassedOn: yield* host.siblings.passOn() };
     case "survey": {
       if (task.requestsRemoval) member.startLeaving();
       member.state.isAwaited ||= task.requestsRemoval;

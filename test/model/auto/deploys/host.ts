@@ -24,6 +24,7 @@ import {
   currentPolls,
   departingAtExit,
   endingOf,
+  isStarting,
   ownProcess,
   peerAddresses,
   type Report,
@@ -38,7 +39,7 @@ import { type HandOver, handOver } from "./hand-over.ts";
 import { SimMember } from "./member.ts";
 import { type Caller, Network } from "./network.ts";
 import { convert, createEmpty, createRestored, noteFounding } from "./node-files.ts";
-import { SimStop } from "./stop.ts";
+import { SimRunner } from "./runner.ts";
 import type { Sender } from "./store.ts";
 import { type Disk, epochMs, pause, randomId, readList, tickMs, type Work, type World } from "./world.ts";
 
@@ -56,22 +57,21 @@ class TaskError extends Error {}
 export class Host {
   /** A restart after a suspension replaces it. */
   state: LoopState;
-  readonly stop: SimStop;
+  readonly runner: SimRunner;
   readonly address: string;
   readonly secret: number;
   /** The last line that says what it waits for. */
   lastWait = "";
   /** When it last began to close or to exit. */
   closeAtMs: number = Infinity;
+  /** Also if it has passed its node on to a sibling. */
   hasLeft = false;
-  /** `idle`: the loop has ended. `exiting`: the main thread is blocked, and others hand over and save. */
+  /** `idle`: no loop runs. `exiting`: the main thread is blocked, and others hand over and save. */
   phase: "running" | "idle" | "exiting" | "ended" = "running";
   readonly #world: World;
   readonly #disk: Disk;
   readonly #setup: HostSetup;
   #backups: SimBackups | null = null;
-  /** The backups that cover a wait. */
-  readonly #interims = new Set<Work<unknown>>();
   #interimMs = 0;
   #untilClose: Sender;
   #blockedUntilMs = 0;
@@ -101,7 +101,9 @@ export class Host {
     this.secret = setup.secret;
     this.#network = this.#newNetwork();
     this.state = this.#newLoop(null);
-    this.stop = this.#newStop();
+    this.runner = this.#newRunner();
+    const start = this.runner.untilRun();
+    if (start.next().done !== true) this.#becomeIdle(start);
   }
 
   #newNetwork(): Network {
@@ -112,11 +114,11 @@ export class Host {
     return network;
   }
 
-  #newStop(): SimStop {
+  #newRunner(): SimRunner {
     const world = this.#world;
     const graceMs = world.backups?.plan.hasGrace ? world.plan.graceMs : undefined;
     const plan = { graceMs, stopAtMs: null, restore: world.backups !== null };
-    return new SimStop(plan, {
+    return new SimRunner(world, this.#disk.shared, plan, {
       context: () => ({
         ...endingOf(this.state),
         nowMs: world.nowMs,
@@ -124,23 +126,18 @@ export class Host {
         mayVote: mayVote(this.state),
         backupMs: slowestBackupMs(this.state, this.#interimMs),
       }),
+      isStarting: () => isStarting(this.state),
+      isOwnerReady: () => world.instances.get(this.address)?.isReady === true,
       markClosing: () => {
         if (this.phase === "running") this.step({ kind: "markClosing" }, "no id is needed");
       },
-      startLeaving: () => {
-        const leaving = this.#startLeaving(this.#untilClose);
-        if (leaving.next().done !== true) this.#interims.add(leaving);
-      },
+      startLeaving: () => this.runner.spawn(this.#startLeaving(this.#untilClose)),
       endLoop: () => {
         this.#untilClose.isAborted = true;
         if (this.phase === "running") this.step({ kind: "stop" });
       },
-      restartLoop: () => {
+      restart: () => {
         this.#untilClose = { fleet: world, isAborted: false };
-        this.#network = this.#newNetwork();
-        this.state = this.#newLoop(this.state.process.readyAtMs);
-        this.phase = "running";
-        this.step({ kind: "markClosing" });
       },
       saveFinal: () => this.#saveFinal(),
       log: (line) => this.#log(line),
@@ -238,10 +235,10 @@ export class Host {
     const { nowMs } = this.#world;
     if (this.phase === "ended" || this.isPaused || this.isBlocked) return;
     for (const input of this.#queued.splice(0)) this.step(input);
-    if (this.phase !== "exiting" && nowMs >= this.stop.state.dueAtMs) this.stop.step({ kind: "tick" });
+    if (this.phase !== "exiting" && nowMs >= this.runner.stop.dueAtMs) this.runner.notify({ kind: "tick" });
     const isChanged = this.#network.receive();
     this.#member?.tick();
-    for (const interim of this.#interims) if (interim.next().done === true) this.#interims.delete(interim);
+    this.runner.advance();
     if (this.phase === "exiting" && this.core !== null) this.#stepBackups({ kind: "tick" });
     if (this.phase !== "running") return void this.#advance();
     if (isChanged) this.step({ kind: "pollChanged" });
@@ -282,16 +279,15 @@ export class Host {
 
   close(): void {
     this.closeAtMs = this.#world.nowMs;
-    this.stop.step({ kind: "closing" });
-    this.stop.step({ kind: "stop" });
+    this.runner.close();
   }
 
   exit(): void {
-    if (this.phase === "exiting" || this.phase === "ended") return;
+    if (this.phase === "exiting" || this.phase === "ended" || this.runner.resumesAtExit()) return;
     this.closeAtMs = this.#world.nowMs;
     this.#untilClose.isAborted = true;
     this.#queued.length = 0;
-    this.stop.step({ kind: "startPeriod" });
+    this.runner.notify({ kind: "startPeriod" });
     this.step({ kind: "markClosing" });
     this.#backups?.abort();
     this.#backups?.restartShipping();
@@ -303,6 +299,7 @@ export class Host {
   end(): void {
     this.#stopNode();
     this.#backups?.abort();
+    this.runner.siblings.unlock();
     this.phase = "ended";
   }
 
@@ -384,9 +381,10 @@ export class Host {
         return this.#backups?.stop();
       case "ready":
         this.lastWait = "";
+        this.runner.state.readyAtMs ??= this.state.process.readyAtMs;
         return;
       case "confirmTakeOver":
-        return;
+        return this.runner.siblings.confirmTakeOver();
     }
   }
 
@@ -434,7 +432,7 @@ export class Host {
         disk.core = null;
         return { ...task, path: "/data/retired" };
       case "leave": {
-        if (isSuspended(this.stop.state)) return { ...task, outcome: "stays" };
+        if (isSuspended(this.runner.stop)) return { ...task, outcome: "stays" };
         const member = this.#member;
         if (member === null) throw new Error("only a running node leaves");
         const observe = (): Observation => this.#observe(member);
@@ -490,13 +488,14 @@ export class Host {
   /** The node still acknowledges writes meanwhile. */
   *#drainNode(): Work<void> {
     const { hasOpenRequest, nodeStopMs } = this.#world.plan;
-    const requestsMs = Math.min(hasOpenRequest ? openRequestMs : 0, this.stop.deadlines.requestsMs);
+    const requestsMs = Math.min(hasOpenRequest ? openRequestMs : 0, this.runner.deadlines.requestsMs);
     yield* pause(this.#world, requestsMs + nodeStopMs);
   }
 
   *#startLeaving(sender: Sender): Work<void> {
     const world = this.#world;
-    while (this.state.phase === "loading") yield;
+    const isLoading = (): boolean => this.phase === "idle" || this.state.phase === "loading";
+    while (!sender.isAborted && (isLoading() || (yield* this.runner.siblings.hasLiveOffer()))) yield;
     if (sender.isAborted) return;
     this.step({ kind: "startLeaving" });
     yield;
@@ -508,12 +507,21 @@ export class Host {
   #onLoopEnded(): void {
     const { result } = this.state;
     if (result !== null && "error" in result) throw result.error;
-    this.phase = "idle";
-    this.#work = this.#idle();
+    this.#becomeIdle(this.runner.untilRun());
   }
 
-  *#idle(): Work<void> {
-    if (yield* this.stop.idle()) this.end();
+  #becomeIdle(untilRun: Work<boolean>): void {
+    this.phase = "idle";
+    this.#work = this.#idle(untilRun);
+  }
+
+  *#idle(untilRun: Work<boolean>): Work<void> {
+    if (!(yield* untilRun)) return this.end();
+    this.#network = this.#newNetwork();
+    this.state = this.#newLoop(this.runner.state.readyAtMs);
+    this.phase = "running";
+    this.#world.instances.set(this.address, this);
+    if (this.runner.stop.mode !== "staying") this.step({ kind: "markClosing" });
   }
 
   /** The hand-over thread has a list, polls and a member of its own. */
@@ -530,7 +538,7 @@ export class Host {
     }
     if (!this.hasLeft) this.#stepBackups({ kind: "drained" });
     this.#stopNode();
-    if (!this.hasLeft && needsBackup(this.stop.state, this.stop.context)) yield* this.stop.save();
+    if (!this.hasLeft && needsBackup(this.runner.stop, this.runner.context)) yield* this.runner.save();
     this.end();
   }
 
@@ -540,21 +548,22 @@ export class Host {
       world: this.#world,
       member,
       network: this.#network,
+      siblings: this.runner.siblings,
       own: ownProcess(this.state),
       observe,
-      limits: this.stop.deadlines.leave,
-      startBackup: (sender) => backups === null || this.#interims.add(backups.saveInterim(sender)),
+      limits: this.runner.deadlines.leave,
+      startBackup: (sender) => backups === null || this.runner.background.add(backups.saveInterim(sender)),
       log: (line) => this.#log(line),
     });
     const outcome = yield* backups?.withKeepAlive(leaving) ?? leaving;
-    this.hasLeft = outcome === "left";
+    this.hasLeft = outcome !== "stays";
     return outcome;
   }
 
   *#saveFinal(): Work<FinalOutcome> {
     if (this.#backups === null) throw new Error("a final backup needs a destination");
     const redundantRevision = this.state.backups && redundantRevisionOf(this.state.backups);
-    const outcome = yield* this.#backups.saveFinal(finalMarkers(this.state), this.stop.state.plan, redundantRevision);
+    const outcome = yield* this.#backups.saveFinal(finalMarkers(this.state), this.runner.stop.plan, redundantRevision);
     this.#world.log(`${this.address} ends its final backup: ${outcome}`);
     return outcome;
   }

@@ -108,7 +108,7 @@ export class SimProcess {
     if (this.stop === null && this.instance === null && nowMs >= this.bootedAtMs) {
       const setup = { address: this.address, disk: this.disk, dnsPhase: this.#dnsPhase, secret: this.#secret };
       this.instance = new Host(this.#world, setup);
-      instances.set(this.address, this.instance);
+      if (!instances.has(this.address)) instances.set(this.address, this.instance);
     }
     if (this.stop === null && this.isBad && this.instance?.state.isReady)
       this.requestStop("exception", Infinity, false);
@@ -134,11 +134,11 @@ export class SimProcess {
       if (cancellingSignals(this.#signals, nowMs, false).includes("SIGTERM")) instance.end();
       return;
     }
-    const isClosing = instance?.stop.state.mode === "stopped";
+    const isClosing = instance?.runner.stop.mode === "stopped";
     const input = { signal: "SIGTERM", nowMs, isHandled: ending !== "signal", isClosing, isTerminal: false } as const;
     const { state, effect } = stepSignal(this.#signals, input);
     this.#signals = state;
-    if (effect === "leave") instance?.stop.step({ kind: "stopRequested" });
+    if (effect === "leave") instance?.runner.notify({ kind: "stopRequested" });
     if (effect === "end") this.#exitAtMs = nowMs;
     if (effect === "raise") instance?.end();
   }
@@ -148,9 +148,10 @@ export class SimProcess {
     const { address, instance, disk } = this;
     log(`${address} ${text}`);
     instance?.end();
-    instances.delete(address);
+    if (instances.get(address) === instance) instances.delete(address);
     this.endedAtMs = nowMs;
-    if (instance === null || ending === "kill") return;
+    // On a shared directory, only the last process owes a backup, and the story checks that.
+    if (instance === null || ending === "kill" || disk.shared !== undefined) return;
     backups?.witness.ended(this.#world, {
       address,
       voter: instance.hasLeft || disk.core?.lastConfiguration.voters.includes(disk.core.id) !== true ? null : disk.core,
@@ -160,9 +161,9 @@ export class SimProcess {
       killAtMs,
       hasExited: nowMs >= this.#exitAtMs,
       blockedMs: this.#blockedMs,
-      hasFailed: instance.stop.state.backup === "failed",
+      hasFailed: instance.runner.stop.backup === "failed",
       unretried: instance.unretried,
-      keepsDirectory: keepsDirectory(instance.stop.state.backup),
+      keepsDirectory: keepsDirectory(instance.runner.stop.backup),
     });
   }
 }

@@ -23,9 +23,24 @@ export interface Peer {
   /** Null unless its node runs. */
   readonly core: Core | null;
   readonly secret: number;
+  readonly isReady: boolean;
   /** False while its process is paused, or the app blocks its event loop. */
   readonly canShip: boolean;
   wake(): void;
+}
+
+export interface Offer {
+  readonly count: number;
+  readonly atMs: number;
+}
+
+/** What the processes on one data directory share. */
+export interface SimDirectory {
+  /** The process that has the lock. */
+  holder: object | null;
+  /** By process. */
+  readonly offers: Map<{ readonly startMs: number }, Offer>;
+  isPassedOn: boolean;
 }
 
 export interface Disk {
@@ -34,6 +49,8 @@ export interface Disk {
   download: StoredBackup | null;
   /** The node whose files were set aside for good. */
   replaced?: Core | null;
+  /** Set if several processes use it. */
+  shared?: SimDirectory | undefined;
 }
 
 /** The options of a fleet with `restore`. */

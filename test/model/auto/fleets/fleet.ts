@@ -55,6 +55,14 @@ export class Fleet {
     return started;
   }
 
+  /** Starts another process on the address and the disk of `first`, as pm2 does. */
+  startSibling({ address, disk }: SimProcess): SimProcess {
+    const process = new SimProcess(this.world, address, { version: 1, secret: this.secret, disk });
+    this.world.log(`${address} starts a second process`);
+    this.running.push(process);
+    return process;
+  }
+
   tick(): void {
     for (const process of this.running) process.tick();
     this.running = this.running.filter(({ endedAtMs }) => endedAtMs > this.world.nowMs);
@@ -73,7 +81,7 @@ export class Fleet {
   #publishList(): void {
     const { listings, nowMs } = this.world;
     const listed = this.running.filter(({ stop }) => this.#listsStopping || stop === null);
-    const addresses = listed.map(({ address }) => address).sort();
+    const addresses = [...new Set(listed.map(({ address }) => address))].sort();
     if (addresses.join() !== listings.at(-1)?.addresses.join()) listings.push({ atMs: nowMs, addresses });
   }
 }

@@ -35,12 +35,10 @@ const continuousStories = ["briefRollback", "briefRollback", "killAll", "damaged
 const waitingStories = ["rejectedFirstBackup", "compaction"] as const;
 /** One run in four ends with one of these. */
 const lastStories = ["oldHost", "oldHost", "twoLoneApps"] as const;
-export type StoryName = (
-  | typeof storyNames
-  | typeof continuousStories
-  | typeof waitingStories
-  | typeof lastStories
-)[number];
+/** Only a plan that names it has `sharedDirectory`, whose checks need ample time and a healthy store. */
+export type StoryName =
+  | "sharedDirectory"
+  | (typeof storyNames | typeof continuousStories | typeof waitingStories | typeof lastStories)[number];
 
 /** These need a list that can show further processes. */
 const listStories: readonly StoryName[] = ["surge", "stuckNewcomer", "changedSecret"];

@@ -4,6 +4,7 @@
  */
 
 import type { Core } from "../deploys/cores.ts";
+import { newDirectory } from "../deploys/siblings.ts";
 import type { Disk, Work } from "../deploys/world.ts";
 import type { Fleet } from "./fleet.ts";
 import type { StoryName } from "./plan.ts";
@@ -28,6 +29,37 @@ export const stories: Readonly<Record<StoryName, Story>> = {
     yield* stage.pause(random.below(1_500));
     yield* stage.stop(production, { ending: "kill" });
     production.start();
+  },
+
+  /** Two processes share a directory. A reload may replace the first, and then all processes stop. */
+  *sharedDirectory(stage) {
+    const { production, random, ledger, store } = stage;
+    const disks = yield* stage.stop(production);
+    for (const disk of disks) disk.shared = newDirectory();
+    const [first] = production.start({ disks });
+    if (first === undefined || !(yield* stage.untilServing())) return;
+    const second = production.startSibling(first);
+    yield* stage.pause(5_000);
+    if (random.below(2) === 0) {
+      yield* stage.stop(production, { processes: [first] });
+      if (!(yield* stage.until(() => production.isServing, 60_000)))
+        ledger.fail("serves in the end", `the second process has not taken over: ${second.instance?.lastWait}`);
+      production.startSibling(second);
+      yield* stage.pause(5_000);
+    }
+    const stopped = [...production.running];
+    const stopAtMs = stage.nowMs;
+    yield* stage.stop(production);
+    const { core } = first.disk;
+    const isKilled = stopped.some(({ stop }) => stop?.ending === "kill");
+    if (!isKilled && core?.lastConfiguration.voters.includes(core.id) === true) {
+      const saved = store.arrived.filter(({ finalOf, madeAtMs }) => finalOf === core.id && madeAtMs >= stopAtMs);
+      if (saved.length === 0) ledger.fail("a final backup is saved", `neither process of ${first.address} has one`);
+      else if (saved.every(({ madeAtMs }) => madeAtMs < core.startedAtMs))
+        ledger.fail("a final backup stays final", `a process of ${first.address} has run the node again`);
+    }
+    for (const disk of disks) disk.shared = undefined;
+    production.start({ disks });
   },
 
   /** The old processes stop while the new ones start or copy the data. */
