@@ -133,7 +133,8 @@ describe("the bundles of the command line", () => {
     expect(createRequire(import.meta.url)(`../../dist/threads/${name}`)).to.have.keys(Object.keys(encoder));
   });
 
-  it("have only ASCII in the smaller bundles, because one other character slows the decoding of the whole file", () => {
-    for (const path of [smallPath, basicPath]) expect(read(path).match(/^.*\P{ASCII}.*$/gmu)).to.equal(null);
+  it("have only ASCII, because one other character slows the decoding of the whole file", () => {
+    for (const path of [smallPath, basicPath, "../../dist/threads/shared.cjs"])
+      expect(read(path).match(/^.*\P{ASCII}.*$/gmu)).to.equal(null);
   });
 });

@@ -184,7 +184,7 @@ export class Transfers implements WaitHolder {
     });
   }
 
-  /** Whether all live voters have acknowledged the leader, whose `matchIndex` values start at 0 (§5.3). */
+  /** Whether all live voters have acknowledged the leader, whose `matchIndex` values start at 0. */
   #isAcknowledged({ alive }: PendingTransfer, progress: readonly MemberProgress[]): boolean {
     const { voters } = this.#context.node.leadership.configuration;
     const awaited = progress.filter(({ id, healthy }) => voters.includes(id) && (healthy || alive.has(id)));
