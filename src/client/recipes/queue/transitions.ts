@@ -29,7 +29,6 @@ import { textOf } from "../../../base/bytes.ts";
 import {
   delayedPosition,
   duePosition,
-  groupRateClusterVersion,
   hadFreeAttempt,
   isDelayed,
   isSuspect,
@@ -277,9 +276,7 @@ function putNew(layout: QueueLayout, item: NewItem, priorityDefault = 0): Operat
     const { name: groupName, concurrency, rate } = group ?? {};
     const limits = { concurrency, rateMax: rate?.max, ratePerMs: rate?.perMs };
     const ticket: WrittenTicket = { group: groupName, ...limits, ...batch };
-    const put = { key: layout.tickets + id, value: JSON.stringify(ticket), track: true };
-    // A node of 0.14 would accept the ticket, and ignore its rate.
-    operations.push({ put: rate === undefined ? put : { ...put, clusterVersion: groupRateClusterVersion } });
+    operations.push({ put: { key: layout.tickets + id, value: JSON.stringify(ticket), track: true } });
   }
   if (uniqueUntil !== undefined) operations.push({ put: { key: layout.unique + id, value: "", expires: uniqueUntil } });
   return operations;

@@ -30,7 +30,7 @@ export function batchIdIn({ batch }: { readonly batch?: unknown }): { batchId: s
 }
 
 /** By the item's id. It skips the items that cannot be in a batch. */
-export function readTickets(
+function readTickets(
   source: GroupReader,
   layout: QueueLayout,
   items: readonly { readonly id: string }[],
