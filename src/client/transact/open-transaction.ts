@@ -58,7 +58,7 @@ export interface OpenTransaction {
   /**
    * Returns the keys of a range in ascending order, with this run's earlier puts and deletions, and without expired
    * keys. The commit requires that no key of the range was added, changed or deleted. Fails with `BAD_REQUEST` above
-   * 1000 keys, and so does a commit above 10 000 in all its ranges. Needs cluster version 18.
+   * 1000 keys, and so does a commit above 10 000 in all its ranges.
    *
    * @example
    * await client.transact(async (tx) => {

@@ -153,18 +153,6 @@ describe("a group's rate", () => {
     expect([started, (await keys()).filter((key) => !key.startsWith("batch/"))]).to.deep.equal([["1", "2"], []]);
   });
 
-  it("is named in a call's first write, so that an earlier cluster version rejects the whole call", async () => {
-    const items = Array.from({ length: 400 }, (_, at) => ({
-      value: 0,
-      ...(at === 399 ? limited(1) : inGroup("b", 1)),
-    }));
-    for (const call of [() => stage.queue.addMany(items), () => stage.queue.addBatch("b", items)]) {
-      stage.requests.length = 0;
-      await call();
-      expect(stage.requests.find((request) => request.includes('"put"'))).to.include('"clusterVersion":18');
-    }
-  });
-
   it("wakes a worker that was idle before another one filled the window and stopped", async () => {
     await add("12", { group: { id: "a", concurrency: 1, rate: { max: 1, per: "1m" } } });
     const { runs, task } = stage.hold();
