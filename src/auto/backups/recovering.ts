@@ -17,6 +17,7 @@
 
 import { abandonedSuffix, type NamedBackup } from "../decide/backup-name.ts";
 import { comparePositions, type LogPosition } from "../decide/types.ts";
+import { type Wait, wait } from "../decide/waits.ts";
 import { silenceMsOf } from "./attempts.ts";
 import { type Chain, endOf } from "./changes/chain.ts";
 import { describeFiles, describeFold } from "./changes/fold-messages.ts";
@@ -49,7 +50,7 @@ export interface BackupSearch {
 }
 
 export type SearchResult =
-  | { readonly kind: "wait"; readonly reason: string }
+  | Wait
   /** `backup` is downloaded and verified; null if the log counts. `notes` are for the operator. */
   | { readonly kind: "done"; readonly backup: NamedBackup | null; readonly notes: readonly string[] };
 
@@ -62,7 +63,7 @@ export function searchBackup(step: BackupsStep, search: BackupSearch, logEnd: Lo
   const { files, restoring, config } = step.state;
   if (!search.isListed && !ensureListedAfter(step, search.sinceMs)) {
     if (step.nowMs - search.sinceMs < recoverySilenceMsMax)
-      return { kind: "wait", reason: `recovering: listing the backups in ${config.location}` };
+      return wait("recovering", `recovering: listing the backups in ${config.location}`);
     const failure = files.listFailure ?? `no response within ${recoverySilenceMsMax / 1_000} s`;
     search.problems.push(`could not check whether ${config.location} has a later backup: ${failure}`);
   }
@@ -70,7 +71,7 @@ export function searchBackup(step: BackupsStep, search: BackupSearch, logEnd: Lo
   if (search.candidates === null) {
     // After a failure, an earlier listing may still show something.
     const chain = continueFolding(step, search, logEnd);
-    if (chain !== null) return { kind: "wait", reason: `recovering: folding ${describeFold(config, chain)}` };
+    if (chain !== null) return wait("recovering", `recovering: folding ${describeFold(config, chain)}`);
     search.candidates = backupsAhead(step, logEnd).slice(0, downloadsMax);
     noteUnfolded(step, search, search.candidates[0] ?? logEnd);
   }
@@ -81,8 +82,7 @@ export function searchBackup(step: BackupsStep, search: BackupSearch, logEnd: Lo
       step.effects.push({ kind: "fetch", name, isForRecovery: true });
     }
     const { state, failure } = restoring.fetch;
-    if (failure === null && state === "running")
-      return { kind: "wait", reason: `recovering: fetching the backup ${name}` };
+    if (failure === null && state === "running") return wait("recovering", `recovering: fetching the backup ${name}`);
     if (failure === null) return { kind: "done", backup, notes: [...search.problems, choiceNote(backup, logEnd)] };
     search.problems.push(`could not check the backup ${name}, which is ahead of this instance's log: ${failure}`);
     search.candidates.shift();

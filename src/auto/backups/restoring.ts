@@ -1,7 +1,8 @@
 /**
  * @module
  * An instance with `restore` and without a cluster: it watches the destination, fetches the backup to start from, and
- * checks a founding that it has proposed (docs/architecture/auto.md, "Write, then list").
+ * checks a founding that it has proposed (docs/architecture/auto.md, "Write, then list"). `decide/gates.ts` says
+ * what it waits for.
  *
  * An origin marker without `.started` or a backup is only an intention, and raises no alarm.
  *
@@ -15,33 +16,24 @@
 
 import { parseBackupName } from "../decide/backup-name.ts";
 import { foundingToCheck } from "../decide/founding.ts";
+import { bypassedFiles, foreignParent, obstacleInDestination, obstacleInList } from "../decide/gates.ts";
 import { isClaimAbandoned, replacedClusterId } from "../decide/late-deploy.ts";
 import { quietMsMin, restorePlan } from "../decide/restore.ts";
-import { obstacleInList, peersOf } from "../decide/survey.ts";
+import { peersOf } from "../decide/survey.ts";
 import type { BackupView, DestinationView, FoundingProposal } from "../decide/types.ts";
+import type { Wait } from "../decide/waits.ts";
 import { unrestoredError } from "./changes/fold-messages.ts";
 import { changesBeyond } from "./changes/fold-plan.ts";
-import { cancelFold, chainBeforeFounding, ensureFolded, foldObstacle } from "./changes/folding.ts";
+import { cancelFold, chainBeforeFounding, ensureFolded } from "./changes/folding.ts";
 import { parseChangesName } from "./changes/names.ts";
 import { assessmentOf, ensureListedAfter, ensureMarkers, isListed } from "./files.ts";
 import { type Assessment, missingMarkers } from "./history/assess.ts";
-import type { ClusterHistory } from "./history/history.ts";
+import { parseBackupHistory } from "./history/history.ts";
 import { formatMarker, parseMarker } from "./history/markers.ts";
 import { isStoppingCount } from "./keep-alive.ts";
-import {
-  bypassWarning,
-  conflictObstacle,
-  dataTraceObstacle,
-  foundingWarnings,
-  loneAppObstacle,
-  lostBackupsError,
-  olderBackupObstacle,
-  outrankedObstacle,
-  unlistedObstacle,
-  withoutRestoreObstacle,
-} from "./messages.ts";
+import { bypassWarning, dismissalOfLoneApp, foundingWarnings, lostBackupsError } from "./messages.ts";
 import { ensureClaimed, planReplacement, type Replacement, startsAt } from "./replacing.ts";
-import type { BackupsConfig, BackupsState, BackupsStep, FoundingCheck, RestoringState, StoreEffect } from "./state.ts";
+import type { BackupsState, BackupsStep, FoundingCheck, RestoringState, StoreEffect } from "./state.ts";
 
 const relistMs = 1_000;
 /** A founding rests on no older listing, unless listings themselves take long. */
@@ -59,6 +51,7 @@ const refetchMs = 10_000;
 export const markMsMax = 5_000;
 const pauseMsMin = 500;
 const pauseSpreadMs = 4_096;
+const noHistory = parseBackupHistory([]);
 
 export function prepareRestore(step: BackupsStep): void {
   const { state, situation } = step;
@@ -68,41 +61,17 @@ export function prepareRestore(step: BackupsStep): void {
   const founding = foundingToCheck(situation);
   const replacement = replacementOf(step, assessment, founding?.replaces ?? replacedClusterId(situation));
   state.restoring.unreplaceable = typeof replacement === "string" ? replacement : null;
-  state.restoring.bypassed = bypassedFiles(state, assessment);
+  state.restoring.bypassed = bypassedFiles(state, assessment.founding);
   if (founding !== null) checkFounding(step, founding, assessment, replacement);
   if (situation.record.stage.kind !== "empty") return;
   const isBypassing = state.restoring.bypassed !== null;
-  const isBlocked = !isBypassing && foreignParent(state, assessment) !== undefined;
+  const isBlocked = !isBypassing && foreignParent(state.config, assessment.founding) !== undefined;
   // A newcomer to a running cluster fetches nothing.
   if (obstacleInList(situation) !== null || isBlocked) state.restoring.quiet = null;
   else {
     watchForChange(step, assessment.founding.fingerprint);
     if (!isBypassing && ensureChangesFolded(step, assessment, replacement === null)) fetchBest(step);
   }
-}
-
-/**
- * Whether the instance runs alone, and has `restore` only by default. Several such apps may share a name and a destination,
- * as on a developer's machine. So no other cluster delays its start from its own disk, and none that ran without
- * `restore` delays its founding.
- */
-export function bypassesOthers({ isAlone, isRestoreImplied, required }: BackupsConfig): boolean {
-  return isAlone && isRestoreImplied === true && required !== true;
-}
-
-/** Describes the files beside which such an instance starts empty; null if there are none. */
-function bypassedFiles(state: BackupsState, assessment: Assessment): string | null {
-  const { names, loneApp } = assessment.founding;
-  // An empty cluster would outrank the app's, and be restored in its place from then on.
-  if (!bypassesOthers(state.config) || loneApp !== undefined) return null;
-  const foreign = foreignParent(state, assessment)?.backups[0]?.name;
-  const file = names.length === 0 ? state.files.listing?.older[0] : foreign;
-  return file === undefined ? null : `backups that were saved without backups.restore, such as ${file}`;
-}
-
-/** A cluster without `restore` does not show whether it still runs, and may be another environment's. */
-function foreignParent({ config }: BackupsState, { founding }: Assessment): ClusterHistory | undefined {
-  return config.isRestoreImplied === true && founding.needsExplicitRestore ? founding.parent : undefined;
 }
 
 /**
@@ -306,19 +275,6 @@ function isInUse(state: BackupsState, nowMs: number): boolean {
   return newKeepAlives(state, nowMs).length > 0;
 }
 
-/** Undefined unless there is nothing to restore, and yet an app that ran alone has a backup, or a file only follows one. */
-function lostDataOf(
-  { files, config, restoring }: BackupsState,
-  assessment: Assessment | undefined,
-): string | undefined {
-  if (assessment === undefined) return undefined;
-  const { names, loneApp } = assessment.founding;
-  if (names.length > 0 && restoring.bypassed === null) return undefined;
-  if (loneApp?.isDismissed === false) return loneAppObstacle(config, loneApp.backup);
-  const trace = files.names.values().find(followsBackup);
-  return trace && dataTraceObstacle(config, trace);
-}
-
 /** Other markers may be from a first deploy that was killed before its first backup. */
 function followsBackup(name: string): boolean {
   const marker = parseMarker(name);
@@ -328,63 +284,55 @@ function followsBackup(name: string): boolean {
 /** What the decisions of an instance with `restore` know about its destination. */
 export function viewsOf(state: BackupsState, nowMs: number): { backups: BackupView; destination: DestinationView } {
   const { files, restoring, config } = state;
-  const assessment = files.assessed?.assessment;
-  const founding = assessment?.founding;
+  const founding = files.assessed?.assessment.founding;
   const { quiet, fetch, pause } = restoring;
   const isQuiet = quiet !== null && quiet.fingerprint === founding?.fingerprint && quiet.ms >= quietMsMin + pause.ms;
   const isBypassing = restoring.bypassed !== null;
   const restorable = isBypassing ? undefined : founding;
+  const hasNoBackup = founding !== undefined && (isBypassing || founding.names.length === 0);
+  const loneApp = hasNoBackup ? founding.loneApp : undefined;
+  const inUse = isInUse(state, nowMs);
+  const obstacle = obstacleOf(state, inUse, nowMs);
   const backups = {
     names: restorable?.names ?? [],
     resumed: restorable?.resumed ?? [],
-    obstacle: obstacleOf(state, assessment, nowMs),
+    obstacle: obstacle?.reason ?? null,
     verified: fetch?.state === "verified" ? fetch.name : null,
     hasWaited: founding?.isEmpty === true || isQuiet || (isBypassing && founding?.mayBeInUse === false),
   };
   const destination = {
-    location: config.location,
-    isBackupRequired: config.required === true,
-    lostData: lostDataOf(state, assessment),
+    config,
+    obstacle,
+    loneAppDismissal: loneApp?.isDismissed === false ? dismissalOfLoneApp(config, loneApp.backup) : undefined,
+    trace: hasNoBackup ? files.names.values().find(followsBackup) : undefined,
     highestRank: founding?.highestRank ?? 0,
     parentHasOrigin: founding?.parent?.origin !== undefined,
     fingerprint: founding?.fingerprint ?? "",
-    isInUse: isInUse(state, nowMs),
+    isInUse: inUse,
     check: restoring.check,
   };
   return { backups, destination };
 }
 
-function obstacleOf(state: BackupsState, assessment: Assessment | undefined, nowMs: number): string | null {
-  const { files, restoring, config } = state;
-  const { listedFromMs, listedAtMs, listFailure } = files;
-  if (listFailure !== null) return unlistedObstacle(config, listFailure);
+function obstacleOf(state: BackupsState, inUse: boolean, nowMs: number): Wait | null {
+  const { config, files, restoring, folding } = state;
+  const { listedFromMs, listedAtMs } = files;
+  const assessment = files.assessed?.assessment;
   // A listing stays in use while the next one runs.
   const isFresh = nowMs < listedFromMs + listingAgeMsMax + 3 * (listedAtMs - listedFromMs);
-  if (assessment === undefined || !isFresh) return `is waiting for ${config.location} to list the backups`;
-  if (assessment.conflict !== null) return conflictObstacle(config, assessment.history, assessment.conflict);
-  if (restoring.unreplaceable !== null)
-    return `cannot replace its cluster: ${restoring.unreplaceable}. To restore anyway, restart all on empty directories`;
-  const foreign = restoring.bypassed === null ? foreignBackupsObstacle(state, assessment) : null;
-  if (foreign !== null) return foreign;
-  if (nowMs < restoring.pause.untilMs)
-    return `has withdrawn a founding, because the backups in ${config.location} changed`;
-  if (restoring.bypassed !== null) return null;
-  const chain = chainBeforeFounding(state, assessment);
-  if (chain !== null) return foldObstacle(state, chain, isInUse(state, nowMs));
-  const { name, failure = null } = restoring.fetch ?? {};
-  return failure === null ? null : `cannot restore ${name} from ${config.location}: ${failure}`;
-}
-
-/** Null unless the backups to restore were saved without `restore`. */
-function foreignBackupsObstacle(state: BackupsState, assessment: Assessment): string | null {
-  const { files, config } = state;
-  const { names, loneApp } = assessment.founding;
-  const foreign = foreignParent(state, assessment);
-  if (foreign === undefined) {
-    const older = files.listing?.older[0];
-    return names.length === 0 && older !== undefined ? olderBackupObstacle(config, older) : null;
-  }
-  return config.isAlone && loneApp !== undefined
-    ? outrankedObstacle(config, assessment.history, loneApp.cluster, foreign)
-    : withoutRestoreObstacle(config, foreign);
+  const isBypassing = restoring.bypassed !== null;
+  return obstacleInDestination({
+    config,
+    files,
+    restoring,
+    folding,
+    nowMs,
+    isListed: assessment !== undefined && isFresh,
+    history: assessment?.history ?? noHistory,
+    conflict: assessment?.conflict,
+    founding: assessment?.founding,
+    isBypassing,
+    chain: assessment === undefined || isBypassing ? null : chainBeforeFounding(state, assessment),
+    isInUse: inUse,
+  });
 }

@@ -6,6 +6,7 @@
 
 import { addressOf, describePolls, type HostingPeer, processesOf } from "./survey.ts";
 import type { HostedNodeView, InstanceAction, Situation } from "./types.ts";
+import { wait } from "./waits.ts";
 
 /** How long two copies wait for the other voters to accept one of them. */
 const acceptanceMs = 5_000;
@@ -23,7 +24,7 @@ export function decideAboutTwin(situation: Situation, node: HostedNodeView): Ins
   if (twin === undefined) {
     // No other voter would reject a copy, so every listed address gets a chance to show one first.
     const isUnchecked = situation.polls.some((poll) => "isPending" in poll) && situation.process.readyAtMs === null;
-    return isOnlyVoter && isUnchecked ? { kind: "run", waitsFor: describePolls(situation) } : null;
+    return isOnlyVoter && isUnchecked ? { kind: "run", waitsFor: wait("silent-peer", describePolls(situation)) } : null;
   }
   const isRivalled = twin.node.isAccepted && twin.mode !== "halted";
   if (node.isAccepted && !isRivalled) return null;
@@ -39,7 +40,8 @@ export function decideAboutTwin(situation: Situation, node: HostedNodeView): Ins
   // A halt closes the port for a moment. A twin that is starting could miss this process then, and become ready.
   const isStarting =
     situation.process.readyAtMs !== null && twin.processId !== "" && twin.readyAtMs === null && twin.mode === "staying";
-  if ((!isOnlyVoter || isStarting) && situation.twinAgeMs < acceptanceMs) return { kind: "run", waitsFor: cause };
+  if ((!isOnlyVoter || isStarting) && situation.twinAgeMs < acceptanceMs)
+    return { kind: "run", waitsFor: wait("copied-directory", cause) };
   const remedy =
     "Both stop, and no files are deleted. Keep the directory with the current data, and move the other away";
   return { kind: "halt", message: `${cause}. ${remedy}. ${advice}` };

@@ -6,20 +6,12 @@
 import { votersMax } from "../../raft/members/policy.ts";
 import { decideAboutTwin } from "./copies.ts";
 import { holdsNoData, isForgotten } from "./forgetting.ts";
-import { decideEmpty, decidePromised, writeStage } from "./founding.ts";
+import { candidatesOf, decideEmpty, decidePromised, writeStage } from "./founding.ts";
 import { arrivalIn, expectsRecovery, newVoterMark, outageMsMin } from "./late-deploy.ts";
 import { awaitedResilience } from "./resilience.ts";
 import { recoveredLineage } from "./restore.ts";
 import { awaitedStandbys, entryPoints, needsSlot, slotFor } from "./slots.ts";
-import {
-  addressOf,
-  candidatesOf,
-  describePolls,
-  knowsLeader,
-  outdatedPeers,
-  outlastsRestart,
-  peersOf,
-} from "./survey.ts";
+import { addressOf, describePolls, knowsLeader, outdatedPeers, outlastsRestart, peersOf } from "./survey.ts";
 import {
   type Expect,
   type HostedNodeView,
@@ -29,6 +21,7 @@ import {
   type SettledStage,
   type Situation,
 } from "./types.ts";
+import { wait } from "./waits.ts";
 
 type SettledPeer = InstanceStatus & { readonly stage: SettledStage };
 
@@ -66,11 +59,11 @@ function decideWithoutCluster(situation: Situation): InstanceAction {
   const [first] = peers;
   if (first === undefined) return followOutdated(situation) ?? decideEmpty(situation);
   const alarm = alarmOf(situation);
-  if (alarm !== null) return { kind: "wait", reason: alarm };
+  if (alarm !== null) return wait("two-clusters", alarm);
   const { clusterId, expect } = first.stage;
   if (isForgotten(situation, clusterId) && !peers.some(({ node }) => node?.state === "voter" && node.hasLeader)) {
     const reason = `${addressOf(situation, first)} still holds data of the cluster ${clusterId}, which was given up`;
-    return { kind: "wait", reason: `${describePolls(situation)}; ${reason}. Its log says how to go on` };
+    return wait("given-up", `${describePolls(situation)}; ${reason}. Its log says how to go on`);
   }
   return expect === situation.options.expect ? follow(situation, first.stage) : rejectExpect(expect, situation);
 }
@@ -150,14 +143,16 @@ function decideWithNode(situation: Situation, node: HostedNodeView): InstanceAct
   if (node.state === "dropped" || node.state === "noFreeSlot") return { kind: "retire" };
   const aboutTwin = decideAboutTwin(situation, node);
   if (aboutTwin !== null) return aboutTwin;
-  if (!node.hasLeader) return { kind: "run", waitsFor: describeNoLeader(situation, stage) };
+  if (!node.hasLeader) return { kind: "run", waitsFor: wait("no-leader", describeNoLeader(situation, stage)) };
   const { isFirstStart, ...started } = stage;
   if (isFirstStart) return writeStage(record, started);
   // With fewer voters, a standby is about to be promoted.
   const hasItsRole = node.state === "voter" || (node.isCaughtUp && node.voters.length === votersMax);
   return {
     kind: "run",
-    waitsFor: hasItsRole ? awaitedResilience(situation, stage.clusterId) : "this node is catching up",
+    waitsFor: hasItsRole
+      ? awaitedResilience(situation, stage.clusterId)
+      : wait("catching-up", "this node is catching up"),
   };
 }
 
@@ -174,7 +169,7 @@ function decideWithoutNode(situation: Situation, stage: SettledStage): InstanceA
   }
 
   const addresses = entryPoints(situation, clusterId).map((peer) => addressOf(situation, peer));
-  if (addresses.length === 0) return { kind: "wait", reason: describeNoLeader(situation, stage) };
+  if (addresses.length === 0) return wait("no-leader", describeNoLeader(situation, stage));
   const slot = slotFor(situation, clusterId);
   if (slot !== null) {
     // Not derived from the record, which may be a copy or an old backup: its identity could be that of a voter.

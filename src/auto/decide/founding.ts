@@ -1,25 +1,19 @@
 /**
  * @module
- * How empty instances found a cluster (docs/architecture/auto.md). One proposes, and all promise. The voters then agree
- * by single-decree Paxos on whether the founding takes place. No node exists before they have.
+ * How empty instances found a cluster once they have passed `gates.ts` (docs/architecture/auto.md). One proposes, and
+ * all promise. The voters then agree by single-decree Paxos on whether the founding takes place. No node exists before
+ * they have.
  *
  * An instance that cannot read cluster version 16 blocks a founding and a recovery. An empty instance settles in the
  * cluster of such a peer without joining, and so founds no empty one later.
  */
 
 import { votersMax } from "../../raft/members/policy.ts";
+import { compareProgress, parseBackupName, rankBackups } from "./backup-name.ts";
+import { obstacleToEmptyStart, obstacleToFounding } from "./gates.ts";
 import { replacedClusterId } from "./late-deploy.ts";
-import { acceptsOrigin, foundedLineage, type RestorePlan, restorePlan } from "./restore.ts";
-import {
-  addressOf,
-  byId,
-  candidatesOf,
-  describePolls,
-  latestStatus,
-  obstacleToFounding,
-  outlastsRestart,
-  peersOf,
-} from "./survey.ts";
+import { foundedLineage, type RestorePlan, restorePlan } from "./restore.ts";
+import { addressOf, byId, describePolls, latestStatus, outlastsRestart, peersOf } from "./survey.ts";
 import {
   connectionRefused,
   type FoundingProposal,
@@ -32,6 +26,7 @@ import {
   type Situation,
   type Vote,
 } from "./types.ts";
+import { wait } from "./waits.ts";
 
 /** How long a voter keeps showing the outcome to the others before it starts its node. */
 const outcomeShownMs = 500;
@@ -65,17 +60,35 @@ export function decideEmpty(situation: Situation): InstanceAction {
     return isAcceptable ? promise(record, offer) : nextRound(record);
   }
   if (candidates === null) {
-    const obstacle = obstacleToFounding(situation) ?? describePolls(situation);
-    return { kind: "wait", reason: mayBeFirstDeploy(situation) ? `${obstacle}. ${firstDeployAdvice}` : obstacle };
+    const obstacle = obstacleToFounding(situation) ?? wait("agreeing", describePolls(situation));
+    return mayBeFirstDeploy(situation) ? wait(obstacle.code, `${obstacle.reason}. ${firstDeployAdvice}`) : obstacle;
   }
   for (const peer of peers) {
     const delay = delayBy(peer, candidates);
-    if (delay !== null)
-      return { kind: "wait", reason: `${describePolls(situation)}; ${addressOf(situation, peer)} ${delay}` };
+    if (delay !== null) return wait("agreeing", `${describePolls(situation)}; ${addressOf(situation, peer)} ${delay}`);
   }
   const plan = situation.backups === undefined ? null : restorePlan(situation, peers);
   if ((plan?.holders[0] ?? candidates[0]?.id) === record.id) return promise(record, proposal(situation, peers, plan));
-  return { kind: "wait", reason: `${describePolls(situation)}; one of them is about to propose a new cluster` };
+  return wait("agreeing", `${describePolls(situation)}; one of them is about to propose a new cluster`);
+}
+
+/** The listed instances, sorted by id, or null if this instance must not found a cluster with them now. */
+export function candidatesOf(situation: Situation): Participant[] | null {
+  if (situation.record.stage.kind === "settled" || obstacleToFounding(situation) !== null) return null;
+  return [situation.record, ...peersOf(situation)].map(({ id, round }) => ({ id, round })).sort(byId);
+}
+
+/** Whether the proposal starts from a backup at least as advanced as all that this instance sees, and can load it. */
+export function acceptsOrigin(situation: Situation, { voters, lineage }: FoundingProposal): boolean {
+  const { backups, record } = situation;
+  const name = lineage?.restore?.backup ?? null;
+  if (backups === undefined) return name === null;
+  const [best] = rankBackups(backups.names);
+  const offered = name === null ? null : parseBackupName(name);
+  if (offered === null) return best === undefined && obstacleToEmptyStart(situation) === null;
+  if (voters.some(({ id }) => id === record.id) && backups.verified !== name) return false;
+  const [first] = rankBackups([...backups.names, offered.name]).filter((each) => each.name === name);
+  return best === undefined || (first !== undefined && compareProgress(first, best) >= 0);
 }
 
 /** Whether a peer may run without Balsa. Any sign of an earlier cluster rules it out: a shorter list could hide voters. */
@@ -85,7 +98,7 @@ function mayBeFirstDeploy({ options, record, backups, destination, polls, ageMs 
     instances.some(({ stage, forgot }) => stage.kind === "settled" || forgot !== undefined) ||
     (backups?.names.length ?? 0) > 0 ||
     destination?.isInUse === true;
-  const mayStartEmpty = options.found && destination?.isBackupRequired !== true;
+  const mayStartEmpty = options.found && destination?.config.mayStartEmpty !== false;
   if (hadCluster || !mayStartEmpty || ageMs < adviceDelayMs) return false;
   return polls.some((poll) => "failure" in poll && poll.failure === connectionRefused && poll.last === undefined);
 }
@@ -146,7 +159,7 @@ export function decidePromised(situation: Situation, own: Promised): InstanceAct
   const awaitsCheck = voters.some((voter) => voter.id !== record.id && isAboutToCheck({ id: voter.id, stage: voter }));
   const isWaiting = position < 0 || (awaitsCheck && voters.every(({ ballot }) => ballot === 0));
   const next = isWaiting ? null : nextPaxosState(own, voters, situation);
-  return next === null ? { kind: "wait", reason: describeWait(situation, founding, voters) } : writeStage(record, next);
+  return next === null ? wait("agreeing", describeWait(situation, founding, voters)) : writeStage(record, next);
 }
 
 /** With `restore`, the proposer votes only once its origin marker is written, and nothing else has changed. */
@@ -156,7 +169,7 @@ function voteOnceChecked({ record, destination }: Situation, own: Promised): Ins
   if (!needsCheck || outcome === "confirmed")
     return writeStage(record, { ...own, vote: { ballot: 0, outcome: "found" } });
   if (outcome === "withdrawn") return nextRound(record);
-  return { kind: "wait", reason: `this instance records the new cluster among the backups in ${destination.location}` };
+  return wait("agreeing", `this instance records the new cluster among the backups in ${destination.config.location}`);
 }
 
 /** The founding that this instance has proposed with `restore`, once all have promised it and until it votes. */
@@ -305,5 +318,5 @@ export function needsNode({ record, polls }: Situation): boolean {
 
 export function delayFounding(action: InstanceAction, situation: Situation): InstanceAction {
   const isDelayed = action.kind === "found" && awaitsOtherVoters(situation, action.founding);
-  return isDelayed ? { kind: "wait", reason: "the other voters have not seen the outcome of the founding" } : action;
+  return isDelayed ? wait("agreeing", "the other voters have not seen the outcome of the founding") : action;
 }

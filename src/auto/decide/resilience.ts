@@ -8,11 +8,12 @@
 
 import { describePolls, nodesOf } from "./survey.ts";
 import type { Situation } from "./types.ts";
+import { type Wait, wait } from "./waits.ts";
 
 /** Why a newcomer is not ready yet, or null. */
-export function awaitedResilience(situation: Situation, clusterId: string): string | null {
+export function awaitedResilience(situation: Situation, clusterId: string): Wait | null {
   if (!situation.isNewcomer || situation.options.expect === 1 || toleratesLoss(situation, clusterId)) return null;
-  return `${describePolls(situation)}; the cluster could not yet lose a voter`;
+  return wait("not-resilient", `${describePolls(situation)}; the cluster could not yet lose a voter`);
 }
 
 function toleratesLoss(situation: Situation, clusterId: string): boolean {

@@ -5,23 +5,11 @@
  */
 
 import { votersMax } from "../../raft/members/policy.ts";
-import { compareProgress, type NamedBackup, parseBackupName, rankBackups } from "./backup-name.ts";
-import type {
-  ClusterOrigin,
-  FoundingProposal,
-  InstanceStatus,
-  Lineage,
-  LogPosition,
-  Parent,
-  Situation,
-} from "./types.ts";
+import { type NamedBackup, parseBackupName, rankBackups } from "./backup-name.ts";
+import type { ClusterOrigin, InstanceStatus, Lineage, LogPosition, Parent, Situation } from "./types.ts";
 
 /** For how long a destination must not change before a founding that lacks the final backups of a majority. */
 export const quietMsMin = 30_000;
-
-/** For a founding beside a cluster that still runs. */
-export const inUseAdvice =
-  "Stop that cluster first, or give a preview or another environment its own name or destination. If both have peers, you can also list them together";
 
 export interface RestorePlan {
   readonly backup: NamedBackup;
@@ -31,7 +19,7 @@ export interface RestorePlan {
   readonly isComplete: boolean;
 }
 
-type Viewer = Pick<InstanceStatus, "id" | "httpAddr" | "backups">;
+export type Viewer = Pick<InstanceStatus, "id" | "httpAddr" | "backups">;
 
 /** Null if no instance sees a backup. */
 export function restorePlan(situation: Situation, peers: readonly Viewer[]): RestorePlan | null {
@@ -47,55 +35,6 @@ export function restorePlan(situation: Situation, peers: readonly Viewer[]): Res
   const voters = backup.final?.voters ?? [];
   const isComplete = voters.filter((voter) => saved.includes(voter)).length * 2 > voters.length;
   return { backup, holders: holders.sort().slice(0, votersMax), isComplete };
-}
-
-/** Why the backups allow no founding yet; null if they do, or if this instance restores none. */
-export function obstacleToRestore(situation: Situation, peers: readonly Viewer[]): string | null {
-  if (situation.backups === undefined) return null;
-  const all = viewersOf(situation, peers);
-  for (const { httpAddr, backups } of all)
-    if (typeof backups?.obstacle === "string") return `${httpAddr} ${backups.obstacle}`;
-  const plan = restorePlan(situation, peers);
-  const inUse = plan?.isComplete === true || situation.backups.hasWaited ? null : describeQuietWait(situation);
-  if (inUse !== null && situation.destination?.isInUse === true) return inUse;
-  if (plan === null) return obstacleToEmptyStart(situation) ?? inUse;
-  const { backup, holders } = plan;
-  const other = all.find(({ backups }) => backups === undefined);
-  if (other !== undefined) return `${other.httpAddr} lacks backups.restore, and would not start from ${backup.name}`;
-  const loading = all.find(({ id, backups }) => holders.includes(id) && backups?.verified !== backup.name);
-  if (loading !== undefined) return `${loading.httpAddr} is fetching the backup ${backup.name}`;
-  return inUse;
-}
-
-function obstacleToEmptyStart({ options, destination }: Situation): string | null {
-  if (destination?.isBackupRequired !== true) return destination?.lostData ?? null;
-  return (
-    `${destination.location} holds no backup of "${options.name}", and backups.required (BALSA_BACKUP_REQUIRED) ` +
-    "forbids starting empty. Check the name and the destination, or put the backups there. For a first deploy, turn it off"
-  );
-}
-
-function describeQuietWait({ options, destination }: Situation): string {
-  const place = `the name "${options.name}" and the backups in ${destination?.location}`;
-  if (destination?.isInUse === true)
-    return `another cluster uses ${place}, and still runs or saves its final backups. ${inUseAdvice}`;
-  return (
-    `no majority of the last voters has saved a final backup, and uploads get ${quietMsMin / 1_000} s to finish. ` +
-    `If another cluster uses ${place}, this one waits until it has stopped`
-  );
-}
-
-/** Whether the proposal starts from a backup at least as advanced as all that this instance sees, and can load it. */
-export function acceptsOrigin(situation: Situation, { voters, lineage }: FoundingProposal): boolean {
-  const { backups, record } = situation;
-  const name = lineage?.restore?.backup ?? null;
-  if (backups === undefined) return name === null;
-  const [best] = rankBackups(backups.names);
-  const offered = name === null ? null : parseBackupName(name);
-  if (offered === null) return best === undefined && obstacleToEmptyStart(situation) === null;
-  if (voters.some(({ id }) => id === record.id) && backups.verified !== name) return false;
-  const [first] = rankBackups([...backups.names, offered.name]).filter((each) => each.name === name);
-  return best === undefined || (first !== undefined && compareProgress(first, best) >= 0);
 }
 
 /** The lineage of a cluster that is founded now. Without `restore`, a founding knows nothing of its destination. */
@@ -150,6 +89,6 @@ function generationAfter(known: number, wallMs: number): number {
   return Math.max(known + 1, wallMs);
 }
 
-function viewersOf({ record, options, backups }: Situation, peers: readonly Viewer[]): Viewer[] {
+export function viewersOf({ record, options, backups }: Situation, peers: readonly Viewer[]): Viewer[] {
   return [{ id: record.id, httpAddr: options.httpAddr, ...(backups && { backups }) }, ...peers];
 }

@@ -1,9 +1,8 @@
 /**
  * @module
- * What an instance knows from its polls: which peers respond, and whether they could found a cluster together.
+ * What an instance knows from its polls: which peers respond, and which nodes they run.
  */
 
-import { obstacleToRestore } from "./restore.ts";
 import type { HostedNodeView, InstanceRecord, InstanceStatus, Participant, Poll, Situation } from "./types.ts";
 
 /** How long a list that can change must be unchanged before a founding. */
@@ -74,54 +73,10 @@ export function outlastsRestart({ polls }: Situation, waitedMs: number): boolean
   return waitedMs >= (polls.some((poll) => "failure" in poll) ? restartMs.silent : restartMs.responding);
 }
 
-/** The listed instances, sorted by id, or null if this instance must not found a cluster with them now. */
-export function candidatesOf(situation: Situation): Participant[] | null {
-  if (situation.record.stage.kind === "settled" || obstacleToFounding(situation) !== null) return null;
-  return [situation.record, ...peersOf(situation)].map(({ id, round }) => ({ id, round })).sort(byId);
-}
-
 export function byId(a: Participant, b: Participant): number {
   return a.id < b.id ? -1 : 1;
 }
 
-/** Why the list or the backups allow no founding, or null if they do. */
-export function obstacleToFounding(situation: Situation): string | null {
-  const inList = obstacleInList(situation);
-  if (inList !== null) return inList;
-  const inBackups = obstacleToRestore(situation, peersOf(situation));
-  return inBackups === null ? null : `${describePolls(situation)}; ${inBackups}`;
-}
-
-export function obstacleInList(situation: Situation): string | null {
-  const { options, record, polls, listAgeMs } = situation;
-  if (polls.length === 0) return "the list of peers is empty";
-  const because = (reason: string): string => `${describePolls(situation)}; ${reason}`;
-  if (!options.found)
-    return because("none of them knows a cluster, and `found: false` forbids creating one (BALSA_NO_FOUND)");
-  if (situation.process.mode !== "staying") return because("this instance takes no part in a founding now");
-  const responses = responsesOf(polls);
-  if (responses.length < polls.length) return describePolls(situation);
-  for (const peer of responses) {
-    const conflict = conflictWith(peer, situation, responses);
-    if (conflict !== null) return because(`${addressOf(situation, peer)} ${conflict}`);
-  }
-  const ids = new Set(responses.map(({ id }) => id));
-  if (!ids.has(record.id)) return because(`this instance (${options.httpAddr}) is not among them`);
-  if (ids.size < options.expect) return because(`a new cluster needs ${options.expect} instances, not ${ids.size}`);
-  return listAgeMs < listStableMs ? because(`the list must be unchanged for ${listStableMs / 1000} s`) : null;
-}
-
-function conflictWith(peer: InstanceStatus, situation: Situation, responses: readonly InstanceStatus[]): string | null {
-  const { options } = situation;
-  if (peer.name !== options.name) return `has the name "${peer.name}", not "${options.name}"`;
-  if (peer.expect !== options.expect) return `has expect ${peer.expect}, not ${options.expect}`;
-  if (peer.stage.kind === "settled") return "belongs to a cluster";
-  const copy = responses.find(({ id, raftAddr }) => id === peer.id && raftAddr !== peer.raftAddr);
-  if (copy !== undefined) return `and ${addressOf(situation, copy)} have copies of one data directory`;
-  const twin = responses.find(({ id, raftAddr }) => id !== peer.id && raftAddr === peer.raftAddr);
-  return twin === undefined ? null : `and ${addressOf(situation, twin)} both advertise ${peer.raftAddr}`;
-}
-
-function responsesOf(polls: readonly Poll[]): InstanceStatus[] {
+export function responsesOf(polls: readonly Poll[]): InstanceStatus[] {
   return polls.filter((poll) => "status" in poll).map(({ status }) => status);
 }

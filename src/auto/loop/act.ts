@@ -15,6 +15,7 @@ import { areVotersClosing, slotReservedMs } from "../decide/slots.ts";
 import { knowsLeader, listStableMs } from "../decide/survey.ts";
 import { type InstanceAction, type Situation } from "../decide/types.ts";
 import { versionError } from "../decide/versions.ts";
+import { wait } from "../decide/waits.ts";
 import { foundingLine } from "../founding-line.ts";
 import { announceState } from "./announce.ts";
 import { awaitedBackup, checkStart, onStartLogEnd, recordedNode } from "./backups.ts";
@@ -107,7 +108,7 @@ function nextAction(step: LoopStep, situation: Situation): InstanceAction {
   const { halt, isReady } = step.state;
   if (halt === null) return delayJoin(step, delayFounding(decide(situation), situation), situation);
   const isShown = step.nowMs - halt.atMs >= haltShownMs || twinOf(situation)?.mode !== "staying";
-  return !isReady && isShown ? { kind: "reject", message: halt.message } : { kind: "wait", reason: halt.message };
+  return !isReady && isShown ? { kind: "reject", message: halt.message } : wait("copied-directory", halt.message);
 }
 
 /**
@@ -121,7 +122,7 @@ function delayJoin({ state, nowMs }: LoopStep, action: InstanceAction, situation
   if (!action.asStandby && areVotersClosing(situation, action.clusterId)) return action;
   const delayMs = Math.max(slotDelayMs(polls), action.asStandby && state.isReady ? slotReservedMs : 0);
   if (nowMs - (state.slotSeenAtMs ?? nowMs) >= delayMs) return action;
-  const waitsFor = state.isReady ? null : "a peer that does not respond may be taking the free slot";
+  const waitsFor = state.isReady ? null : wait("slots", "a peer that does not respond may be taking the free slot");
   return { kind: "client", addresses: action.addresses, waitsFor };
 }
 
@@ -149,7 +150,7 @@ function perform(step: LoopStep, action: Doable): void {
     case "wait":
     case "run":
       if (action.kind === "client") state.memberAddresses = action.addresses;
-      announceState(step, action.kind === "wait" ? action.reason : (action.waitsFor ?? awaitedBackup(step)));
+      announceState(step, (action.kind === "wait" ? action : (action.waitsFor ?? awaitedBackup(step)))?.reason ?? null);
       state.dueAtMs = nowMs + decisionPauseMsOf(state, nowMs);
   }
 }

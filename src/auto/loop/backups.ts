@@ -17,6 +17,7 @@ import type { BackupsContext, BackupsInput, BackupsState, BackupsStep } from "..
 import { stepBackups, stepStopping } from "../backups/step.ts";
 import { peersOf } from "../decide/survey.ts";
 import type { LogPosition, Situation } from "../decide/types.ts";
+import type { Wait } from "../decide/waits.ts";
 import type { LoopContext, LoopState, LoopStep } from "./state.ts";
 import { situationOf } from "./views.ts";
 
@@ -43,7 +44,7 @@ export function onStartLogEnd({ state: { backups } }: LoopStep, position: LogPos
 }
 
 /** Why an instance that is otherwise ready still waits, or null. A node from the directory has its data on disk. */
-export function awaitedBackup(step: LoopStep): string | null {
+export function awaitedBackup(step: LoopStep): Wait | null {
   const { backups, isNewcomer, isReady } = step.state;
   return backups === null || isReady || !isNewcomer ? null : withBackups(step, backups, awaitedFirstBackup);
 }

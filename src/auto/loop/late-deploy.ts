@@ -31,6 +31,7 @@ import {
 import { replacementLineage } from "../decide/restore.ts";
 import { processesOf } from "../decide/survey.ts";
 import { comparePositions, type InstanceStatus, type LogEnd, type Situation } from "../decide/types.ts";
+import { wait } from "../decide/waits.ts";
 import { withBackups } from "./backups.ts";
 import type { NextRecoveryStep } from "./effects.ts";
 import { listFailureOf } from "./list.ts";
@@ -86,7 +87,7 @@ export function claimReplacement(step: LoopStep, situation: Situation, outage: O
   if (backups === null || log === undefined || !startsAt(claim, plan))
     return { kind: "reject", reason: "a later backup has arrived" };
   if (!withBackups(step, backups, (inner) => ensureClaimed(inner, assessment, claim)))
-    return { kind: "wait", reason: `recovering: recording the new cluster in ${backups.config.location}` };
+    return wait("recovering", `recovering: recording the new cluster in ${backups.config.location}`);
   const automatic = { clusterId: claim.clusterId, stopped };
   return { kind: "replace", backup: comparePositions(backup, log) > 0 ? backup : null, automatic };
 }

@@ -49,7 +49,7 @@ export class Host {
   polls: Map<string, Poll> = new Map();
   /** The statuses that it has shown at its current address, oldest first. */
   shown: InstanceStatus[] = [];
-  action: InstanceAction = { kind: "wait", reason: "not started" };
+  action: InstanceAction = { kind: "wait", code: "no-peers", reason: "not started" };
   readonly #world: World;
   #unusedId: string;
   #recordAtMs = 0;

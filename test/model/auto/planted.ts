@@ -23,17 +23,17 @@ export interface AutoBug extends PlantedBug {
 export const autoBugs: readonly AutoBug[] = [
   {
     name: "silence counts as empty",
-    file: "survey",
+    file: "gates",
     seed: 10,
     text: "responses.length < polls.length",
     replacement: "false",
   },
   {
     name: "an instance under two addresses counts twice",
-    file: "survey",
+    file: "gates",
     seed: 5,
-    text: "ids.size < options.expect",
-    replacement: "polls.length < options.expect",
+    text: "({ ids, options }) => ids.size <",
+    replacement: "({ polls, options }) => polls.length <",
   },
   {
     name: "the proposer waits only for a majority of promises",
@@ -147,11 +147,11 @@ export const autoBugs: readonly AutoBug[] = [
   },
   {
     name: "a newcomer founds beside a cluster that it cannot reach",
-    file: "survey",
+    file: "gates",
     seed: 10,
-    text: "const responses = responsesOf(polls);",
+    text: "const responses = responsesOf(situation.polls);",
     replacement:
-      "const responses = responsesOf(polls); if (new Set(responses.map(({ id }) => id)).size >= options.expect) return null;",
+      "const responses = responsesOf(situation.polls); if (new Set(responses.map(({ id }) => id)).size >= situation.options.expect) return null;",
     needsNodes: true,
     only: "no write lost",
   },

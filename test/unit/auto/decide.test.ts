@@ -13,6 +13,7 @@ import {
   type Promised,
   type Situation,
 } from "../../../src/auto/decide/types.ts";
+import { wait } from "../../../src/auto/decide/waits.ts";
 import {
   addressesOf,
   at,
@@ -208,7 +209,7 @@ describe("an instance of a cluster", () => {
   it("suggests no recovery while a peer has a leader", () => {
     expect(decide(at(2, [leader()], { ...running({ hasLeader: false }), leaderlessMs: 1e9 }))).to.deep.equal({
       kind: "run",
-      waitsFor: "2 of 2 peers answer; app-9:8091 has a leader, but this node has none yet",
+      waitsFor: wait("no-leader", "2 of 2 peers answer; app-9:8091 has a leader, but this node has none yet"),
     });
   });
 
@@ -224,7 +225,7 @@ describe("an instance of a cluster", () => {
   it("is ready as a newcomer only when the cluster could lose a voter", () => {
     const fragile = running({ toleratesLoss: false });
     expect(decide(at(2, [], fragile)))
-      .to.have.property("waitsFor")
+      .to.have.nested.property("waitsFor.reason")
       .that.includes("could not yet lose a voter");
     expect(decide(at(2, [], { ...fragile, isNewcomer: false }))).to.deep.equal({ kind: "run", waitsFor: null });
     expect(decide(at(2, [leader({ toleratesLoss: false })], { ...client, isNewcomer: true }))).to.not.have.property(

@@ -21,7 +21,7 @@ function withNode(node: Partial<HostedNodeView>, voters: readonly number[]): Par
 
 function waitOf(situation: Situation): string | null {
   const action = decide(situation);
-  return "waitsFor" in action ? action.waitsFor : expect.fail(JSON.stringify(action));
+  return "waitsFor" in action ? (action.waitsFor?.reason ?? null) : expect.fail(JSON.stringify(action));
 }
 
 describe("a newcomer's readiness", () => {
@@ -149,7 +149,7 @@ describe("two processes with one node identity", () => {
   for (const both of [accepted, rejected]) {
     it(`both stop after 5 s if isAccepted is ${both.isAccepted} for both`, () => {
       expect(decideBeside(both, both, 4_999))
-        .to.have.property("waitsFor")
+        .to.have.nested.property("waitsFor.reason")
         .that.includes("copies of one");
       expect(decideBeside(both, both, 5_000))
         .to.have.property("message")

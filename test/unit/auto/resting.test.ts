@@ -1,6 +1,5 @@
 import { expect } from "chai";
 import { initialBackups } from "../../../src/auto/backups/state.ts";
-import { seriesOf } from "../../../src/auto/decide/backup-name.ts";
 import type { LoopEffect, LoopInput } from "../../../src/auto/loop/effects.ts";
 import { type ListState, newList, recordRead } from "../../../src/auto/loop/list.ts";
 import { newNode } from "../../../src/auto/loop/node.ts";
@@ -8,6 +7,7 @@ import { newPollBook, recordResponse } from "../../../src/auto/loop/poll-book.ts
 import { isQuiet, observationPauseMsOf, restingAfterMs } from "../../../src/auto/loop/resting.ts";
 import { type LoopState, newLoop } from "../../../src/auto/loop/state.ts";
 import { stepLoop } from "../../../src/auto/loop/step.ts";
+import { policyOf } from "../../../src/auto/setup/policy.ts";
 import { endsRest, newMember, stepMember } from "../../../src/cluster/join/member-step.ts";
 import { type Observation, unobserved } from "../../../src/cluster/join/observation.ts";
 import { at, down, hosting, member, ours, peer, processOf, recordOf, settled } from "./fixtures.ts";
@@ -135,7 +135,7 @@ describe("a resting instance", () => {
     const { state, nowMs } = new Loop();
     expect(isQuiet({ ...state, node: null }, nowMs)).to.equal(false);
     const plan = { everyMs: 60_000, hasInterval: true, keep: 1, recentBytes: 0, restore: false };
-    const place = { name: "app", isAlone: false, series: seriesOf("app", false), location: "", commandTarget: null };
+    const place = { ...policyOf({ name: "app", isAlone: false }), name: "app", location: "", commandTarget: null };
     const backups = initialBackups({ ...plan, ...place });
     const isQuietWith = (saving: object): boolean =>
       isQuiet({ ...state, backups: { ...backups, saving: { ...backups.saving, ...saving } } }, nowMs);

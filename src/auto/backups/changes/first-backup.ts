@@ -13,6 +13,7 @@
 
 import { peersOf } from "../../decide/survey.ts";
 import type { SettledStage } from "../../decide/types.ts";
+import { type Wait, wait } from "../../decide/waits.ts";
 import { assessmentOf } from "../files.ts";
 import { latestPeriodic } from "../history/history.ts";
 import type { BackupsStep } from "../state.ts";
@@ -22,7 +23,7 @@ const waitMsMax = 10_000;
 const waitMsMaxAfterQuiet = 2_000;
 
 /** Why a newcomer is not ready yet, or null. Call it in each step in which nothing else keeps it from being ready. */
-export function awaitedFirstBackup(step: BackupsStep): string | null {
+export function awaitedFirstBackup(step: BackupsStep): Wait | null {
   const { state, situation, nowMs } = step;
   const { config, restoring, saving, files } = state;
   const { stage } = situation.record;
@@ -38,7 +39,7 @@ export function awaitedFirstBackup(step: BackupsStep): string | null {
   restoring.firstBackupAwaitedAtMs ??= nowMs;
   const limitMs = restoring.wasQuiet && !isFromFinalBackups(stage) ? waitMsMaxAfterQuiet : waitMsMax;
   if (nowMs - restoring.firstBackupAwaitedAtMs >= limitMs) return null;
-  return `the cluster is saving its first backup in ${config.location}`;
+  return wait("first-backup", `the cluster is saving its first backup in ${config.location}`);
 }
 
 /** Such a founding needs no quiet destination, although a long download gives it one. */

@@ -1,9 +1,8 @@
 /**
  * @module
- * What an instance tells an operator about folding. The caller puts the instance's address before an obstacle.
+ * What an instance tells an operator about folding.
  */
 
-import { inUseAdvice, quietMsMin } from "../../decide/restore.ts";
 import type { BackupsConfig } from "../state.ts";
 import type { Chain } from "./chain.ts";
 import { foldOf } from "./fold-plan.ts";
@@ -16,27 +15,6 @@ export function describeFiles(files: readonly NamedChanges[]): string {
 
 export function describeFold({ location }: BackupsConfig, { base, files }: Chain): string {
   return `${describeFiles(files)} into the backup ${base.name} in ${location}`;
-}
-
-export function inUseObstacle({ name, location }: BackupsConfig): string {
-  return (
-    `finds that another cluster uses the name "${name}" and the backups in ${location}, and still runs or saves its ` +
-    `final backups. ${inUseAdvice}`
-  );
-}
-
-export function quietObstacle({ location }: BackupsConfig): string {
-  return (
-    `has found changes after the last backup in ${location}, and restores them once no file has arrived for ` +
-    `${quietMsMin / 1_000} s. If another cluster uses these backups, this one waits until it has stopped`
-  );
-}
-
-export function failedFoldObstacle(config: BackupsConfig, chain: Chain, failure: string): string {
-  return (
-    `cannot fold ${describeFold(config, chain)}, and keeps trying: ${failure}. ` +
-    `To start without these changes, move the files *.${chain.base.clusterId}.*.changes away`
-  );
 }
 
 export function foldedNotice(config: BackupsConfig, chain: Chain): string {

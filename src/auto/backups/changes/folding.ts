@@ -25,16 +25,7 @@ import { assessmentOf, ensureListedAfter, ensureMarkers, recordFileChange } from
 import type { Assessment } from "../history/assess.ts";
 import type { BackupsInput, BackupsState, BackupsStep } from "../state.ts";
 import type { Chain } from "./chain.ts";
-import {
-  damagedError,
-  describeFold,
-  failedFoldObstacle,
-  foldedNotice,
-  inUseObstacle,
-  mismatchError,
-  quietObstacle,
-  strandedError,
-} from "./fold-messages.ts";
+import { damagedError, describeFold, foldedNotice, mismatchError, strandedError } from "./fold-messages.ts";
 import { chainAhead, foldOf, type LackedChanges, lackedChanges } from "./fold-plan.ts";
 import type { CachedPlan } from "./fold-state.ts";
 
@@ -63,16 +54,6 @@ export function chainBeforeFounding(state: BackupsState, assessment: Assessment)
   if (isSettled || parent === undefined || isBorrowed) return null;
   plans.founding = cached(state, assessment, plans.founding, () => chainAhead(state.files.names, parent, unusable));
   return plans.founding.plan;
-}
-
-/** Why a founding waits for this chain. */
-export function foldObstacle(state: BackupsState, chain: Chain, isInUse: boolean): string {
-  const { running, failed } = state.folding;
-  const { config } = state;
-  if (isInUse) return inUseObstacle(config);
-  if (failed !== null && foldOf(failed.chain) === foldOf(chain))
-    return failedFoldObstacle(config, chain, failed.failure);
-  return running === null ? quietObstacle(config) : `is folding ${describeFold(config, running)}`;
 }
 
 /** Starts the fold when that is due. A retry follows a listing, which may show that another instance has uploaded it. */

@@ -8,6 +8,7 @@
 import { lateSuffix, type NamedBackup, resumedSuffix, shortHash } from "../../decide/backup-name.ts";
 import { originOf } from "../../decide/restore.ts";
 import type { BackupView, Lineage } from "../../decide/types.ts";
+import type { BackupsPolicy } from "../../setup/policy.ts";
 import { changesSuffix, foldNamesOf } from "../changes/names.ts";
 import {
   alternativesOf,
@@ -38,11 +39,8 @@ import { formatMarker, type Marker } from "./markers.ts";
 import type { RecentLimits, RecentStates } from "./recent-states.ts";
 import { expiredMarkers, intervalBackups, retentionOf } from "./retention.ts";
 
-export interface AssessOptions {
-  readonly series: string;
-  readonly isAlone: boolean;
+export interface AssessOptions extends Pick<BackupsPolicy, "series" | "isAlone" | "successors" | "conflicts"> {
   readonly restore: boolean;
-  readonly isRestoreImplied?: boolean;
   readonly keep: number;
   readonly everyMs: number;
   /** The cluster that the instance is founding. Its own origin marker does not count as a change. */
@@ -101,7 +99,7 @@ export interface MemberAssessment {
   readonly cluster: ClusterHistory;
   /** The latest other cluster that may have acknowledged writes after this one. */
   readonly successor: ClusterHistory | undefined;
-  /** The successor that keeps a stopped node from starting. Unless `restore` is explicit, only one of its own line does. */
+  /** The successor that keeps a stopped node from starting. The policy may count only those of its own line. */
   readonly blockingSuccessor: ClusterHistory | undefined;
   /** A later cluster of release 0.4 that has left only a marker. */
   readonly suspectedSuccessor: ClusterHistory | undefined;
@@ -135,8 +133,8 @@ export function assess(listing: BackupListing, options: AssessOptions): Assessme
   };
 }
 
-function conflictsOf(history: BackupHistory, { isAlone, isRestoreImplied }: AssessOptions): Conflict[] {
-  return isAlone && isRestoreImplied === true ? conflictsOfRestorable(history) : openConflicts(history);
+function conflictsOf(history: BackupHistory, { conflicts }: AssessOptions): Conflict[] {
+  return conflicts === "restorable" ? conflictsOfRestorable(history) : openConflicts(history);
 }
 
 function assessFounding(
@@ -251,9 +249,8 @@ function assessMember(
   return {
     cluster,
     successor,
-    blockingSuccessor: options.isRestoreImplied
-      ? successors.find((other) => isOfLine(history, other, member))
-      : successor,
+    blockingSuccessor:
+      options.successors === "ownLine" ? successors.find((other) => isOfLine(history, other, member)) : successor,
     suspectedSuccessor: later.find(isOnlyMarked),
     foundings: history.markers
       .filter(({ clusterId }) => laterById.get(clusterId)?.hasRun === false)

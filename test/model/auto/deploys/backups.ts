@@ -11,10 +11,11 @@ import { stoppingKeepAliveMs, stoppingKeepAliveName } from "../../../../src/auto
 import { otherSecretFailure } from "../../../../src/auto/backups/messages.ts";
 import { type FinalMarkers, markersBefore } from "../../../../src/auto/backups/starting.ts";
 import type { BackupsConfig, BackupsInput, StoreEffect } from "../../../../src/auto/backups/state.ts";
-import { type BackupFacts, formatBackupName, seriesOf, shortHash } from "../../../../src/auto/decide/backup-name.ts";
+import { type BackupFacts, formatBackupName, shortHash } from "../../../../src/auto/decide/backup-name.ts";
 import type { LogPosition } from "../../../../src/auto/decide/types.ts";
 import { msUntilKill, type StopTime } from "../../../../src/auto/hand-over/deadlines.ts";
 import type { FinalOutcome } from "../../../../src/auto/hand-over/ending.ts";
+import { policyOf } from "../../../../src/auto/setup/policy.ts";
 import { type ChangesHost, fold, ship } from "./changes.ts";
 import type { Core } from "./cores.ts";
 import type { Contents, Sender, StoredBackup } from "./store.ts";
@@ -47,19 +48,12 @@ export class SimBackups {
     step: (input: BackupsInput) => void,
   ) {
     const { isAlone, everyMs, hasInterval, keep, recentBytes, continuous } = destination.plan;
-    const series = seriesOf("app", isAlone);
     const isDefault = continuous === true && destination.isRestoreExplicit !== true;
     const given = isDefault ? {} : { restore: true, continuous: continuous === true };
     const options = { everyMs: hasInterval ? everyMs : undefined, keep, recentBytes, ...given };
     const place = { location: "the bucket", commandTarget: "s3://bucket" };
-    this.config = {
-      ...checkBackups({ directory: "bucket", ...options }),
-      everyMs,
-      name: "app",
-      isAlone,
-      series,
-      ...place,
-    };
+    const checked = { ...checkBackups({ directory: "bucket", ...options }), name: "app", isAlone };
+    this.config = { ...checked, ...policyOf(checked), everyMs, ...place };
     this.#caFingerprint = String(secret);
     this.#world = world;
     this.#destination = destination;
@@ -115,7 +109,7 @@ export class SimBackups {
       }
       case "fetch":
         return this.#fetch(effect.name, (failure) => step({ ...effect, kind: "fetched", failure }), {
-          needsSameSecret: this.config.isRestoreImplied === true && effect.isForRecovery !== true,
+          needsSameSecret: this.config.restorable === "own" && effect.isForRecovery !== true,
         });
       case "discard":
         this.#download.isAborted = true;

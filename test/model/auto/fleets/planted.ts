@@ -101,8 +101,8 @@ export const fleetsBugs: readonly FleetsBug[] = [
   {
     name: "an old directory resumes after a restore",
     file: `${auto}/backups/starting`,
-    text: "if (successor !== undefined)",
-    replacement: "if (false)",
+    text: "successor = member.blockingSuccessor",
+    replacement: "successor = undefined",
     only: "old disks serve no old data",
     plan: { ...one, stories: ["rollback"] },
     seed: 2,
@@ -260,7 +260,7 @@ export const fleetsBugs: readonly FleetsBug[] = [
   },
   {
     name: "a founding does not wait for uploads",
-    file: `${auto}/decide/restore`,
+    file: `${auto}/decide/gates`,
     text: "situation.backups.hasWaited",
     replacement: "true",
     only: "uploads get their time",
@@ -386,7 +386,7 @@ export const fleetsBugs: readonly FleetsBug[] = [
   },
   {
     name: "an old disk gives way, whatever its log holds",
-    file: `${auto}/backups/starting`,
+    file: `${auto}/decide/gates`,
     text: "comparePositions(logEnd, end) <= 0",
     replacement: "true",
     only: "no write is lost",

@@ -116,8 +116,8 @@ export const lateBugs: readonly LateBug[] = [
   },
   {
     name: "a timeout skips the check of a replacement's first start",
-    file: "src/auto/backups/starting",
-    text: "&& !isFirstStart",
+    file: "src/auto/decide/gates",
+    text: "|| isFirstStart",
     replacement: "",
     only: "one history",
     scenario: "secondFleet",
@@ -126,7 +126,7 @@ export const lateBugs: readonly LateBug[] = [
   },
   {
     name: "old voters start beside their listed replacement while the destination is down",
-    file: "src/auto/backups/starting",
+    file: "src/auto/decide/gates",
     text: "hasReplaced(peer, clusterId) || isReplacing(peer, clusterId)",
     replacement: "false",
     only: "one history",

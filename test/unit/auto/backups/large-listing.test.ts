@@ -4,12 +4,13 @@ import { type Assessment, assess } from "../../../../src/auto/backups/history/as
 import { parseBackupHistory } from "../../../../src/auto/backups/history/history.ts";
 import type { BackupListing } from "../../../../src/auto/backups/history/listing.ts";
 import { rankBackups } from "../../../../src/auto/decide/backup-name.ts";
+import { policyOf } from "../../../../src/auto/setup/policy.ts";
 import { historyReportOf } from "../../../../src/cli/backup/destination-report.ts";
-import { alive, backup, by, clusterOf, from, ran, series, voters } from "./files.ts";
+import { alive, backup, by, clusterOf, from, ran, voters } from "./files.ts";
 
 const [minute, hour, day] = [60_000, 3_600_000, 86_400_000];
 const { signal } = new AbortController();
-const options = { name: "app", series, isAlone: false, restore: true, keep: 3, everyMs: day };
+const options = { ...policyOf({ name: "app", isAlone: false }), name: "app", restore: true, keep: 3, everyMs: day };
 
 async function listingOf(files: Iterable<string>, onName = (): void => undefined): Promise<BackupListing> {
   const fail = (): never => expect.fail();

@@ -19,6 +19,7 @@ import { stepBackups } from "../../../../src/auto/backups/step.ts";
 import { formatBackupName, rankBackups } from "../../../../src/auto/decide/backup-name.ts";
 import { decide } from "../../../../src/auto/decide/decide.ts";
 import type { InstanceRecord, Poll, Situation } from "../../../../src/auto/decide/types.ts";
+import { type PolicyOptions, policyOf } from "../../../../src/auto/setup/policy.ts";
 import { at, member, peer, recordOf } from "../fixtures.ts";
 import { backup, by, clusterOf, ran, series } from "./files.ts";
 
@@ -54,11 +55,12 @@ export class Rig {
   #alone = aloneWith(this.record);
   #pending: { readonly atMs: number; readonly effect: BackupsEffect }[] = [];
 
-  constructor(files: readonly string[], config: Partial<BackupsConfig> = {}) {
+  constructor(files: readonly string[], config: Partial<BackupsConfig & PolicyOptions> = {}) {
     this.files = new Set(files);
-    const place = { name: "app", isAlone: false, series, location: "/my backups", commandTarget: "/my backups" };
+    const policy = policyOf({ name: "app", isAlone: false, ...config });
+    const place = { name: "app", series, location: "/my backups", commandTarget: "/my backups" };
     const plan = { everyMs: day, hasInterval: false, keep: 7, recentBytes: 0, restore: true };
-    this.state = initialBackups({ ...place, ...plan, ...config });
+    this.state = initialBackups({ ...policy, ...place, ...plan, ...config });
   }
 
   /** Gives it the node n1 of this cluster. */

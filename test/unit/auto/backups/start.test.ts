@@ -57,7 +57,7 @@ describe("a founder's wait for the first backup", () => {
     const rig = founder([], minute);
     const { clusterId } = rig.step.node ?? expect.fail("no node");
     rig.others = [voterOf(clusterId)];
-    expect(awaitedFirstBackup(rig.step)).to.include("saving its first backup in /my backups");
+    expect(awaitedFirstBackup(rig.step)?.reason).to.include("saving its first backup in /my backups");
     rig.others = [voterOf(clusterOf(1), { readyAtMs: 1 })];
     expect(awaitedFirstBackup(rig.step)).to.not.equal(null);
     rig.others = [voterOf(clusterId, { readyAtMs: 1 })];

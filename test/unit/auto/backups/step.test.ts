@@ -4,7 +4,8 @@ import { finalMarkersOf, onNodeStart } from "../../../../src/auto/backups/starti
 import { type BackupsConfig } from "../../../../src/auto/backups/state.ts";
 import { alarmsOf } from "../../../../src/auto/backups/step.ts";
 import { rankBackups } from "../../../../src/auto/decide/backup-name.ts";
-import { acceptsOrigin, obstacleToRestore } from "../../../../src/auto/decide/restore.ts";
+import { acceptsOrigin } from "../../../../src/auto/decide/founding.ts";
+import { obstacleToRestore } from "../../../../src/auto/decide/gates.ts";
 import { down, hosting } from "../fixtures.ts";
 import { alive, backup, by, clusterOf, from, marker, originMarker, ran, series } from "./files.ts";
 import { crashed, day, minute, onlyVoter, Rig, stopped } from "./rig.ts";

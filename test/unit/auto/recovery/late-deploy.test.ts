@@ -91,6 +91,7 @@ describe("the recovery after a late deploy", () => {
     const leading = at(1, [down(2)], { record: recordOf(1, stage), node: joining });
     expect(decideRecovery(leading, { dead: [], listFailure: null, ageMs: 0, isAutomatic: true })).to.eql({
       kind: "wait",
+      code: "recovering",
       reason: "recovering: app-2:8091 refuses the connection",
     });
     const following = at(2, [waiting(1, { stage })], { record: recordOf(2, stage), node: joining });

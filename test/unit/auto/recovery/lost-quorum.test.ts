@@ -18,7 +18,7 @@ describe("an instance of a cluster that has lost its quorum", () => {
   ): string {
     const { node } = hosting(n, voters, view).status;
     const action = decide(at(n, others, { record: recordOf(n, member), leaderlessMs: 60_000, node }));
-    return action.kind === "run" ? String(action.waitsFor) : expect.fail(action.kind);
+    return action.kind === "run" ? String(action.waitsFor?.reason) : expect.fail(action.kind);
   }
 
   it("names balsa recover as a learner, also beside one that still names its last leader", () => {

@@ -8,7 +8,8 @@ import { newPollBook, recordResponse } from "../../../../src/auto/loop/poll-book
 import { type LoopState, newLoop } from "../../../../src/auto/loop/state.ts";
 import { stepLoop } from "../../../../src/auto/loop/step.ts";
 import { situationOf } from "../../../../src/auto/loop/views.ts";
-import { backup, by, clusterOf, from, marker, originMarker, ran, series } from "../backups/files.ts";
+import { policyOf } from "../../../../src/auto/setup/policy.ts";
+import { backup, by, clusterOf, from, marker, originMarker, ran } from "../backups/files.ts";
 import { at, candidate, ours, peer, processOf, recordOf, settled } from "../fixtures.ts";
 
 const stage = { ...settled, clusterId: clusterOf(1), arrival: "withLeader" } as const;
@@ -22,7 +23,7 @@ const config = {
   nodeObstacle: null,
   isTakeOver: false,
 };
-const place = { name: "app", isAlone: false, series, location: "/backups", commandTarget: null };
+const place = { ...policyOf({ name: "app", isAlone: false }), name: "app", location: "/backups", commandTarget: null };
 const plan = { ...place, everyMs: 60_000, hasInterval: true, keep: 1, recentBytes: 0, restore: true };
 
 interface Outcome {

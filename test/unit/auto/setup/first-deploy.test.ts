@@ -1,12 +1,13 @@
 import { expect } from "chai";
 import { decide } from "../../../../src/auto/decide/decide.ts";
 import type { Situation } from "../../../../src/auto/decide/types.ts";
+import { Rig } from "../backups/rig.ts";
 import { at, down, hosting, member, ours, peer, recordOf, settled, theirs } from "../fixtures.ts";
 
 function waitOf(situation: Situation): string {
   const action = decide(situation);
   if (action.kind === "wait") return action.reason;
-  return action.kind === "run" ? String(action.waitsFor) : expect.fail(action.kind);
+  return action.kind === "run" ? String(action.waitsFor?.reason) : expect.fail(action.kind);
 }
 
 describe("an empty instance whose peers refuse connections", () => {
@@ -17,15 +18,7 @@ describe("an empty instance whose peers refuse connections", () => {
   });
 
   const backups = { names: ["backup"], resumed: [], obstacle: null, verified: null, hasWaited: true };
-  const destination = {
-    location: "s3://bucket",
-    isBackupRequired: false,
-    highestRank: 0,
-    parentHasOrigin: false,
-    fingerprint: "",
-    isInUse: false,
-    check: null,
-  };
+  const { destination = expect.fail() } = new Rig([]).situation;
 
   it("names the first deploy beside an empty destination too", () => {
     expect(waitOf({ ...stuck, backups: { ...backups, names: [] }, destination })).to.include("first deploy");
@@ -37,7 +30,7 @@ describe("an empty instance whose peers refuse connections", () => {
     "it has given up a cluster": { record: { ...stuck.record, forgot: ours } },
     "a peer has given up a cluster": { polls: [{ ...peer(2), status: { ...peer(2).status, forgot: ours } }, down(3)] },
     "backups exist": { backups },
-    "a backup is required": { destination: { ...destination, isBackupRequired: true } },
+    "a backup is required": { destination: new Rig([], { required: true }).situation.destination },
     "another cluster uses the destination": { destination: { ...destination, isInUse: true } },
     "the peer has responded before": { polls: [peer(1), { ...down(2), last: peer(2).status }] },
     "another peer had a cluster": { polls: [peer(1), down(2), { ...down(3), last: hosting(3, [3]).status }] },

@@ -9,12 +9,12 @@ import {
 import { choiceMarker, dismissalMarker, parseBackupHistory } from "../../../../../src/auto/backups/history/history.ts";
 import { sortListing } from "../../../../../src/auto/backups/history/listing.ts";
 import { parseBackupName, seriesOf } from "../../../../../src/auto/decide/backup-name.ts";
+import { policyOf } from "../../../../../src/auto/setup/policy.ts";
 import { alive, backup, by, clusterOf, from, marker, originMarker, ran, series, voters } from "../files.ts";
 
 const [minute, day] = [60_000, 86_400_000];
 const base: AssessOptions = {
-  series,
-  isAlone: false,
+  ...policyOf({ name: "app", isAlone: false }),
   restore: true,
   keep: 1,
   everyMs: day,

@@ -2,7 +2,8 @@ import { expect } from "chai";
 import { assess, type MemberAssessment } from "../../../../../src/auto/backups/history/assess.ts";
 import type { BackupSize, RecentLimits } from "../../../../../src/auto/backups/history/recent-states.ts";
 import { rankBackups } from "../../../../../src/auto/decide/backup-name.ts";
-import { backup, by, clusterOf, from, ran, series, voters } from "../files.ts";
+import { policyOf } from "../../../../../src/auto/setup/policy.ts";
+import { backup, by, clusterOf, from, ran, voters } from "../files.ts";
 
 const [second, minute, hour, day] = [1_000, 60_000, 3_600_000, 86_400_000];
 const startMs = Date.UTC(2030, 0, 5, 7, 23, 11);
@@ -28,7 +29,8 @@ class Destination {
     const node = { clusterId: clusterOf(generation), lineage: { line: 1, generation }, nodeId: "n1" };
     const member = { ...node, voters, alive: null, stale: new Set<string>(), recent };
     const listing = { names: this.files, otherSeries: [], older: [], ownOlder: [] };
-    const options = { series, isAlone: false, restore: true, keep, everyMs: day, foundingId: null, member };
+    const policy = policyOf({ name: "app", isAlone: false });
+    const options = { ...policy, restore: true, keep, everyMs: day, foundingId: null, member };
     return assess(listing, options).member ?? expect.fail();
   }
 
