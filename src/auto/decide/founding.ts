@@ -4,7 +4,7 @@
  * all promise. The voters then agree by single-decree Paxos on whether the founding takes place. No node exists before
  * they have.
  *
- * An instance that cannot read cluster version 16 blocks a founding and a recovery. An empty instance settles in the
+ * An instance that cannot read cluster version 18 blocks a founding and a recovery. An empty instance settles in the
  * cluster of such a peer without joining, and so founds no empty one later.
  */
 

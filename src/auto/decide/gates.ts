@@ -2,6 +2,7 @@
  * @module
  * Why an instance does not found a cluster yet, or does not start its node: one table of gates for each. The first row
  * that applies decides. `config` has the policy that follows from the options (`setup/policy.ts`).
+ * The destination is where backups go: a bucket or a directory.
  *
  * An empty instance that sees a peer in a cluster passes no gate, but joins that cluster (`decide.ts`). Any other has to
  * pass the table of a founding. All then agree on the new cluster (`founding.ts`), which starts from the best backup that

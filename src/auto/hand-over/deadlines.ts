@@ -2,10 +2,11 @@
  * @module
  * The timeline of a stop: how the grace period is divided. `stop.ts` has what happens at each point.
  *
- * This is a voter with backups and a `grace` of 40 s, after SIGTERM at 0 s:
+ * This is a voter with backups and a `grace` of 40 s, whose app calls `close()` on SIGTERM at 0 s:
  *
  *       0 s  The period starts. Workers take no further item, and the node starts to leave its cluster.
- *      20 s  Running jobs are cut (`jobsMs`). Other tasks get 10 s, but not beyond the jobs' time (`tasksMs`).
+ *      10 s  Other tasks are no longer awaited. Running jobs delay this, but not beyond their own time (`tasksMs`).
+ *      20 s  Running jobs are cut (`jobsMs`).
  *            The wait for a successor ends (`leave`). The node then stops, after its open requests (`requestsMs`).
  *      30 s  If the app still has not closed, the instance is suspended for the final backup (`finalBackupMs`).
  *      40 s  The kill. The backup's retries end just before it (`backups/attempts.ts`).

@@ -17,6 +17,7 @@
  * | done | deletes `item/<id>` and the running key, but not `dead/<id>` | advances it | frees its place | counts |
  * | removed | deletes `item/<id>` otherwise | advances it | frees its place | counts |
  *
+ * - A failed attempt (`fail`) is "moved", or "dead" if it was the last.
  * - To free a place, the node changes `ticket/<id>` and `group/<group>`, or deletes the key of an idle group. The next
  *   item that waits behind gets the place: a new waiting key replaces its old one, and its `at/` and `ticket/` change.
  * - To advance a line, it deletes `lead/<id>`, and changes or deletes `line/<line>`. The next item gets a `lead/` key, a
