@@ -177,12 +177,11 @@ describe("the example of workflows", function () {
       const start = (at: number): Promise<Child> => {
         const { args, env } = framework.start(port + at);
         const cluster = { BALSA_PEER: peers.slice(0, at + 1).join(), BALSA_EXPECT: "1", BALSA_TOKENS: "off" };
-        // Without a grace period, the second would wait 20 s for a successor.
-        const own = at === 1 ? { BALSA_GRACE_PERIOD: "6s" } : {};
         return serve(args, port + at, {
           ...env,
           ...cluster,
-          ...own,
+          // The second may wait 20 s for a successor at the first one's address. Nitro allows 5 s by default.
+          SERVER_SHUTDOWN_TIMEOUT: "60",
           NODE_ENV: "production",
           BALSA_DATA: join(data, `${at}`),
         });
