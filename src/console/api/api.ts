@@ -70,7 +70,7 @@ export class Api {
 /** A browser does not report whether a failed request was sent, so its outcome is unknown. */
 function failConnection(signal: AbortSignal | undefined): never {
   signal?.throwIfAborted();
-  throw new BalsaError("CONNECTION_LOST", "the node does not respond");
+  throw new BalsaError("CONNECTION_LOST", "the node did not respond");
 }
 
 /** The error in a response that is not `ok`. A proxy's response has no code. */
@@ -80,6 +80,11 @@ export async function readResponseError(response: Response): Promise<BalsaError>
     return new BalsaError(problem["code"], String(problem["detail"]));
   const code = isTemporaryStatus(response.status) ? "CONNECTION_LOST" : "INTERNAL";
   return new BalsaError(code, `the response has the status ${response.status}`);
+}
+
+/** Whether a write that failed with this error may have been applied. */
+export function isOutcomeUnknown(error: unknown): boolean {
+  return error instanceof BalsaError && error.outcome === "unknown";
 }
 
 export function balsaCodeOf(error: unknown): BalsaError["code"] | undefined {

@@ -11,6 +11,8 @@ export interface Action {
   readonly error: unknown;
   /** Does nothing while an earlier run is busy. */
   readonly run: (work: () => Promise<unknown>) => void;
+  /** For when the input that the error was about has changed. */
+  readonly clearError: () => void;
 }
 
 /** For work that outlasts its component. */
@@ -41,5 +43,6 @@ export function useAction(): Action {
     isRunning.current = false;
   };
   const { isBusy, error } = state;
-  return { isBusy, error, run: (work) => void run(work) };
+  const clearError = (): void => setState((last) => ({ isBusy: last.isBusy }));
+  return { isBusy, error, run: (work) => void run(work), clearError };
 }

@@ -5,6 +5,7 @@
 
 import type { ComponentChildren, VNode } from "preact";
 import { useId, useLayoutEffect, useRef } from "preact/hooks";
+import { isOutcomeUnknown } from "../api/api.ts";
 import { useAction, useIsMounted } from "../api/use-action.ts";
 import { Button } from "./controls.tsx";
 import { showNotice } from "./notices.tsx";
@@ -56,6 +57,7 @@ export function Viewer({ actions, children, ...props }: DialogProps & { readonly
 }
 
 const sentText = "The request was sent, and cannot be cancelled.";
+const successId = "success";
 let lastNoticeId = 0;
 
 interface ConfirmProps extends DialogProps {
@@ -69,28 +71,43 @@ interface ConfirmProps extends DialogProps {
   readonly subject?: ComponentChildren;
   /** Whether closing the dialog aborts the requests that `onConfirm` has not sent yet. */
   readonly stoppable?: boolean;
+  /** What to do if the change was applied although its response was lost. */
+  readonly advice?: string;
+  /** An error that stays when a field changes. So does one whose outcome is unknown. */
+  readonly lastingError?: unknown;
   /** The dialog closes when this resolves, and shows the error when it rejects. A string describes the result. */
   readonly onConfirm: () => Promise<unknown>;
-  /** Receives the description of the result, if the dialog is still open. */
+  /** Receives the description of the result, if the dialog is still open. Default: `showSuccess`. */
   readonly onDone?: (text: string) => void;
 }
 
 /** Asks before an action. With fields as children, it is a form. Once it is gone, a notice shows the outcome. */
 export function Confirm(props: ConfirmProps): VNode {
   const { title, wide = false, dismissal = "Cancel", stoppable = false, onClose } = props;
-  const { isBusy, error, run } = useAction();
+  const { isBusy, error, run, clearError } = useAction();
+  const subject = props.subject ?? title.replace(/\?$/, "");
   const isMounted = useIsMounted();
   const handOver = useRef<() => void>(undefined);
   useLayoutEffect(() => () => handOver.current?.(), []);
+  const end = useRef<HTMLDivElement>(null);
+  // A long form scrolls, and an error may add to it.
+  useLayoutEffect(() => {
+    if (error !== undefined) end.current?.scrollIntoView({ block: "nearest" });
+  }, [error]);
+  const onInput = (): void => {
+    if (error !== props.lastingError && !isOutcomeUnknown(error)) clearError();
+  };
   const confirm = async (): Promise<void> => {
+    showNotice(successId, undefined);
     const work = props.onConfirm().then((result) => (typeof result === "string" ? result : "Done."));
-    handOver.current = () => announceOutcome(props.subject ?? title.replace(/\?$/, ""), work.catch(describeAbort));
+    handOver.current = () => announceOutcome(subject, work.catch(describeAbort), props.advice);
     const text = await work.finally(() => {
       handOver.current = undefined;
     });
     // Another dialog may be open by now.
     if (!isMounted()) return;
-    props.onDone?.(text);
+    if (props.onDone === undefined) showSuccess(subject, text);
+    else props.onDone(text);
     onClose();
   };
   const submit = (event: Event): void => {
@@ -100,41 +117,50 @@ export function Confirm(props: ConfirmProps): VNode {
   const busyDismissal = stoppable ? "Stop" : "Close";
   return (
     <Dialog title={title} wide={wide} onClose={onClose}>
-      <form class="stack" onSubmit={submit}>
+      <form class="stack" onSubmit={submit} onInput={onInput}>
         {props.children}
         {isBusy && !stoppable && <Notice title={sentText}>Its outcome is shown even if you close this dialog.</Notice>}
-        <ProblemNotice error={error} isWrite />
-        <div class="row end">
-          <Button onClick={onClose}>{isBusy ? busyDismissal : dismissal}</Button>
-          <Button
-            type="submit"
-            kind={props.danger === true ? "danger" : "primary"}
-            busy={isBusy}
-            disabled={props.disabled === true}
-          >
-            {props.action}
-          </Button>
+        <div ref={end} class="stack dialog-end">
+          <ProblemNotice error={error} advice={props.advice} isWrite />
+          <div class="row end">
+            <Button onClick={onClose}>{isBusy ? busyDismissal : dismissal}</Button>
+            <Button
+              type="submit"
+              kind={props.danger === true ? "danger" : "primary"}
+              busy={isBusy}
+              disabled={props.disabled === true}
+            >
+              {props.action}
+            </Button>
+          </div>
         </div>
       </form>
     </Dialog>
   );
 }
 
-function announceOutcome(subject: ComponentChildren, work: Promise<string>): void {
+/** Says briefly that an action has succeeded. It replaces the previous success, which this action may have undone. */
+export function showSuccess(subject: ComponentChildren, text = "Done."): void {
+  showNotice(successId, successOf(subject, text), { isBrief: true });
+}
+
+function successOf(subject: ComponentChildren, text: string): VNode {
+  return (
+    <Notice tone="good" title={<>{subject}</>}>
+      {text}
+    </Notice>
+  );
+}
+
+function announceOutcome(subject: ComponentChildren, work: Promise<string>, advice: string | undefined): void {
   const id = `dialog ${++lastNoticeId}`;
   showNotice(id, <Notice title={<>{subject}</>}>{sentText}</Notice>);
   work.then(
-    (text) =>
-      showNotice(
-        id,
-        <Notice tone="good" title={<>{subject}</>}>
-          {text}
-        </Notice>,
-      ),
+    (text) => showNotice(id, successOf(subject, text)),
     (error: unknown) =>
       showNotice(
         id,
-        <ProblemNotice error={error} isWrite>
+        <ProblemNotice error={error} advice={advice} isWrite>
           <p>{subject}</p>
         </ProblemNotice>,
       ),

@@ -8,7 +8,7 @@ import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { messageOf } from "../../base/errors/caught.ts";
 import { type ErrorCode, errorKinds } from "../../base/errors/codes.ts";
 import { withoutCall } from "../../client/support/call-error.ts";
-import { balsaCodeOf } from "../api/api.ts";
+import { balsaCodeOf, isOutcomeUnknown } from "../api/api.ts";
 import { useConnection } from "../api/session.ts";
 import type { Polled } from "../api/use-poll.ts";
 import type { Tone } from "./controls.tsx";
@@ -53,30 +53,32 @@ export function Notice({ tone = "info", title, children }: MessageProps & { read
 
 const titles: Partial<Record<ErrorCode, string>> = {
   FORBIDDEN: "Not allowed with this token",
-  UNREACHABLE: "The node does not respond",
-  CONNECTION_LOST: "The node does not respond",
+  UNREACHABLE: "The node did not respond",
+  CONNECTION_LOST: "The node did not respond",
 };
 
 interface ProblemProps {
   readonly error: unknown;
   readonly isWrite?: boolean;
+  /** What to do if the write was applied. */
+  readonly advice?: string | undefined;
   /** Names what has failed, where the page does not show that. */
   readonly children?: ComponentChildren;
 }
 
 /** Shows nothing if `error` is undefined. With `isWrite`, it says so if the change may have been applied. */
-export function ProblemNotice({ error, isWrite, children }: ProblemProps): VNode | null {
+export function ProblemNotice({ error, isWrite, advice, children }: ProblemProps): VNode | null {
   if (error === undefined) return null;
   const code = balsaCodeOf(error);
   const title = code === undefined ? "That did not work" : (titles[code] ?? errorKinds[code].title);
-  const isUnknown = isWrite === true && error instanceof BalsaError && error.outcome === "unknown";
+  const isUnknown = isWrite === true && isOutcomeUnknown(error);
   // The client's message for these suspects `--cors-origin`, which a page of the node itself does not need.
   const isLost = code === "UNREACHABLE" || code === "CONNECTION_LOST";
   return (
     <Notice tone="bad" title={title}>
       {children}
       {!isLost && detailOf(error)}
-      {isUnknown && <p>The change may have been applied. Check before you try again.</p>}
+      {isUnknown && <p>The change may have been applied. {advice ?? "Check before you try again."}</p>}
     </Notice>
   );
 }
