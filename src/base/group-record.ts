@@ -9,8 +9,10 @@ export interface GroupRecord {
   readonly places: number;
   readonly running: number;
   readonly rate?: { readonly max: number; readonly perMs: number };
-  /** Whether the items wait for the rate's window to end. Otherwise those behind wait for a place. */
+  /** Whether the group is held, as by a full window or a pause. Otherwise the items behind wait for a place. */
   readonly isParked: boolean;
+  /** An estimate of when the rate's full window ends, in milliseconds since 1970. It may have passed. */
+  readonly fullUntil?: number;
 }
 
 /** A record has one id, of at most 4 KiB, which may be escaped. */
@@ -18,10 +20,19 @@ const recordBytesMax = 32 * 1024;
 
 /** Undefined for a value that no queue wrote. */
 export function parseGroupRecord(value: Uint8Array): GroupRecord | undefined {
-  const { concurrency, places, running, rateMax: max, ratePerMs: perMs, parked } = parseSmallJson(value) ?? {};
+  const {
+    concurrency,
+    places,
+    running,
+    rateMax: max,
+    ratePerMs: perMs,
+    parked,
+    fullUntil,
+  } = parseSmallJson(value) ?? {};
   if (typeof concurrency !== "number" || typeof places !== "number" || typeof running !== "number") return undefined;
   const record = { concurrency, places, running, isParked: parked === true };
-  return typeof max === "number" && typeof perMs === "number" ? { ...record, rate: { max, perMs } } : record;
+  if (typeof max !== "number" || typeof perMs !== "number") return record;
+  return { ...record, rate: { max, perMs }, ...(typeof fullUntil === "number" && { fullUntil }) };
 }
 
 /** The fields of a record or ticket. Text that is not ASCII is not decoded. */

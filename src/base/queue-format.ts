@@ -12,7 +12,7 @@
  * | delayed | the same without a lane, and then `-delayed` |
  * | behind a front | `<behindPrefix><line>.<since>.<number>-delayed` |
  * | waiting for a place | the same, with `@<group>` as its line |
- * | parked until its group's window ends | a delayed one, with `-<cluster time>-rate` before `-delayed` |
+ * | parked while its group is held | a delayed one, with `-<cluster time>-rate` before `-delayed` |
  */
 
 /** The start of every queue's keys. The names below follow `<queuesPrefix><queue>/`. */
@@ -45,6 +45,10 @@ export const leadFolder = "lead/";
 export const ticketFolder = "ticket/";
 /** The counters of the groups that are not idle, or whose rate's window is open, by group. */
 export const groupFolder = "group/";
+/** Exists while a group is paused, by group. */
+export const pauseFolder = "pause/";
+/** A put with `track` changes a group's limits, by group. The node stores no such key. */
+export const limitsFolder = "limits/";
 /** The keys of batches, below `<batch>/`. */
 export const batchFolder = "batch/";
 /** The values that batches add to this queue when they finish, by `<the batch's queue>/<batch>`. */
@@ -82,6 +86,8 @@ export const priorityMax = 100;
 export const groupConcurrencyMax = 100;
 /** The first cluster version in which a group may have a rate. */
 export const groupRateClusterVersion = 18;
+/** The first cluster version with timed pauses, pauses of groups, and limits that change without an add. */
+export const groupControlClusterVersion = 19;
 /** The first cluster version in which a take copies the batch of an item's ticket into its running record. */
 export const runningBatchClusterVersion = 18;
 /** Starts the positions with a negative priority. They sort behind any number of delayed items. */
@@ -154,7 +160,7 @@ export function parkedPosition(marked: string, windowEnd: number): string {
   return `${marked}-${startOfTime(windowEnd)}${parkedSuffix}`;
 }
 
-/** Whether this position, or its key, waits for the end of its group's window. */
+/** Whether this position, or its key, waits while its group is held, as by a full window or a pause. */
 export function isParked(position: string): boolean {
   return position.endsWith(parkedSuffix);
 }

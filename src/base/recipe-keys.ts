@@ -20,8 +20,11 @@ import {
   itemFolder,
   keptFolder,
   leadFolder,
+  limitsFolder,
   lineFolder,
   nextFolder,
+  pausedKey,
+  pauseFolder,
   planFolder,
   pointerFolder,
   queuesPrefix,
@@ -81,6 +84,8 @@ const queueKeyKinds = new Map<string, QueueKeyKind>([
   [leadFolder, "record"],
   [ticketFolder, "record"],
   [groupFolder, "record"],
+  [pauseFolder, "record"],
+  [limitsFolder, "record"],
   [deadFolder, "record"],
   [cancelledFolder, "record"],
   [gateKey, "record"],
@@ -169,6 +174,18 @@ export function isGroupKey(key: string): boolean {
 export function hasGroupRate(key: string, value: Uint8Array): boolean {
   if (!isGroupKey(key) && queueAbove(ticketFolder, key) === undefined) return false;
   return parseSmallJson(value)?.["ratePerMs"] !== undefined;
+}
+
+/** The key that exists while a queue, or one of its groups, is paused. */
+export function isPauseKey(key: string): boolean {
+  return queueAbove(pauseFolder, key) !== undefined || queueAbove(pausedKey, key) === key.slice(0, -pausedKey.length);
+}
+
+/** Whether this key is a group's pause, or a group's record with fields that cluster version 18 would drop. */
+export function hasGroupControl(key: string, value: Uint8Array): boolean {
+  if (queueAbove(pauseFolder, key) !== undefined) return true;
+  const fields = isGroupKey(key) ? parseSmallJson(value) : undefined;
+  return fields?.["noRate"] === true || fields?.["wasHeld"] === true;
 }
 
 /** The key of a batch's record. */

@@ -10,6 +10,7 @@
 import {
   endOfBehind,
   endOfFolder,
+  groupControlClusterVersion,
   groupRateClusterVersion,
   heldFolder,
   isDelayed,
@@ -68,6 +69,8 @@ const heldBackMax = 256;
  * after an outage or a restore, it would count as overdue, and use up the keys that a command may pass over.
  */
 const estimateSlackMs = 1000;
+/** Since cluster version 19, so that the items of an imported pause start within a second of its end. */
+const shortSlackMs = 500;
 const nameBytesMax = 256;
 /** The command takes no further item once its result has this size. */
 const resultBytesMax = 4 * 1024 * 1024;
@@ -301,7 +304,7 @@ class TakeRun {
     if (isParked(name) && this.#keys.clusterVersion >= groupRateClusterVersion) {
       parkedMs = parseWindowEnd(name) - this.#keys.time;
       if (!Number.isSafeInteger(parkedMs) || parkedMs <= 0) return true;
-      time += estimateSlackMs;
+      time += this.#keys.clusterVersion >= groupControlClusterVersion ? shortSlackMs : estimateSlackMs;
     }
     if (!Number.isSafeInteger(time) || time <= this.#take.now) return true;
     this.#parkedMs = Math.min(this.#parkedMs, parkedMs);

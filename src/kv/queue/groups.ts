@@ -5,8 +5,8 @@
  * A group has `concurrency` places. An item with a place is due or running. The group's other due items wait behind
  * those, as in a line, so no take reads them. An item that is delayed is not in the group until a take finds it due.
  *
- * A group with a rate gives only as many places as its window has starts left. When none is left, its next item is
- * parked: it gets a place, and a position that is due when the window ends.
+ * A group with a rate gives only as many places as its window has starts left. A full window or a pause holds the group,
+ * which then parks its next item (`group-holds.ts`).
  *
  * Each add, start or end gives up to two items a free place, which bounds the work of a command.
  *
@@ -30,40 +30,16 @@ import {
   ticketFolder,
   waitingFolder,
 } from "../../base/queue-format.ts";
-import { bytesOfName } from "../rows/keys.ts";
 import type { Steps } from "../rows/steps.ts";
+import { guardsOrder, hasFreePlace, heldMsOf, isHeld, mayPark, mayStart } from "./group-holds.ts";
 import { GroupRate } from "./group-rate.ts";
-import { isCount, parseItemRecord, type QueueKeys } from "./keys.ts";
+import { type Group, GroupStore } from "./group-store.ts";
+import { parseItemRecord, type QueueKeys } from "./keys.ts";
 import { hasRunningItems, isCheckable, isLost, isWaiting, mayHaveDueItems, positionOf } from "./lost-items.ts";
+import type { Pauses } from "./pauses.ts";
 import type { QueueDraft } from "./queue-drafts.ts";
-import { hasPlace, type ItemTicket, isConcurrency, readTicket, writeTicket } from "./tickets.ts";
+import { type GroupLimits, hasPlace, type ItemTicket, readTicket, writeTicket } from "./tickets.ts";
 import type { WaitingItem, WaitingKeys } from "./waiting.ts";
-
-/** The value of `group/<group>`, without what a rate adds. */
-interface Counters {
-  /** The item that got the last place. Empty once it has given it up. */
-  id: string;
-  concurrency: number;
-  /** The items that have a place, and those of them that run. */
-  places: number;
-  running: number;
-  /** The revision at which the group began. It keeps positions unique, which the compares of clients rely on. */
-  readonly since: number;
-  /** The numbers of the items behind are in this range, with gaps. None waits there if `first` is above `last`. */
-  first: number;
-  last: number;
-}
-
-interface Group extends Counters {
-  readonly name: string;
-  /** `last` before the command. A scan sees no item with a higher number. */
-  readonly storedLast: number;
-  /** The numbers that the command has sent behind again, which a scan does not see either. */
-  readonly demoted: number[];
-  rate: GroupRate | undefined;
-  /** Whether the item `id` is parked. */
-  isParked: boolean;
-}
 
 export interface PositionedItem extends WaitingItem {
   readonly position: string;
@@ -85,42 +61,59 @@ export const groupRepairClusterVersion = 17;
 export class Groups {
   readonly #keys: QueueKeys;
   readonly #waiting: WaitingKeys;
-  /** The groups that the command has read, unless they are idle. */
-  readonly #groups = new Map<string, Group>();
+  readonly #store: GroupStore;
 
-  constructor({ keys, waiting }: QueueDraft) {
-    this.#keys = keys;
-    this.#waiting = waiting;
+  constructor(queue: QueueDraft, pauses: Pauses) {
+    this.#keys = queue.keys;
+    this.#waiting = queue.waiting;
+    this.#store = new GroupStore(queue, pauses);
   }
 
   /** For a new item. It sets the limits of a group that is not idle, and joins unless it is delayed. */
   *add(id: string, ticket: ItemTicket): Steps<void> {
-    const { group: name, concurrency = 1 } = ticket;
+    const { group: name } = ticket;
     if (name === undefined) return;
     const position = positionOf(this.#keys, id);
     const record = isDelayed(position) ? undefined : this.#keys.get(waitingFolder + position)?.value;
-    const group = this.#open(name, ticket);
+    const group = yield* this.#store.open(name, ticket);
     yield* this.#reclaimPlaces(group);
-    group.concurrency = concurrency;
-    if (group.rate !== undefined) group.rate.limit = (GroupRate.of(this.#keys, ticket) ?? group.rate).limit;
+    this.#setLimits(group, ticket);
     if (record !== undefined) yield* this.#join(group, { id, record, position }, ticket);
-    // With a rate, an item that has just gone behind may have to be parked, or get a later position.
-    if (record === undefined || group.rate !== undefined) yield* this.#advance(group);
-    this.#save(group);
+    // An item that has just gone behind may have to be parked, or get a later position.
+    if (record === undefined || guardsOrder(group)) yield* this.#advance(group);
+    this.#store.save(group);
+  }
+
+  /** Sets the limits of a group that is not idle, as an add does. */
+  *update(name: string, limits: GroupLimits): Steps<void> {
+    const group = yield* this.#store.find(name);
+    if (group === undefined) return;
+    this.#setLimits(group, limits);
+    yield* this.#advance(group);
+    this.#store.save(group);
+  }
+
+  /** For a group whose hold may now end at another time. */
+  *onHoldChanged(name: string): Steps<void> {
+    const group = yield* this.#store.find(name);
+    if (group === undefined) return;
+    if (group.isParked) this.#moveParked(group);
+    yield* this.#advance(group);
+    this.#store.save(group);
   }
 
   /** For a due item that a take has found. Returns whether it starts; otherwise it has gone behind. */
   *start(item: PositionedItem, ticket: ItemTicket): Steps<boolean> {
     const { group: name, place } = ticket;
     if (name === undefined) return true;
-    const group = this.#open(name, ticket);
+    const group = yield* this.#store.open(name, ticket);
     // An item has no place in an idle group, unless the group's key was deleted from outside.
     const joins = place === undefined || group.places === 0;
     const starts = joins ? yield* this.#join(group, item, ticket) : mayStart(group, place);
     if (starts) countStart(group, item.id);
     else if (!joins) this.#demote(group, item, ticket, place);
     yield* this.#advance(group);
-    this.#save(group);
+    this.#store.save(group);
     return starts;
   }
 
@@ -128,30 +121,48 @@ export class Groups {
   *leave(id: string, ticket: ItemTicket, wasRunning: boolean): Steps<void> {
     const { group: name, place } = ticket;
     if (name === undefined || place === undefined) return;
-    const group = this.#open(name, ticket);
+    const group = yield* this.#store.open(name, ticket);
     // `retry` makes a parked item due, as it does any delayed one. That item keeps its place, and so its turn.
     const keepsPlace = group.isParked && group.id === id && this.#moveParked(group);
     if (!keepsPlace) {
       // The group may be idle when the item returns, and must not go back to an earlier limit.
-      const limits = { concurrency: group.concurrency, ...group.rate?.limit };
+      const limits = this.#store.limitsOf(group);
       if (this.#keys.has(ticketFolder + id)) writeTicket(this.#keys, id, { ...ticket, ...limits, place: undefined });
       if (wasRunning) group.running = Math.max(0, group.running - 1);
       this.#freePlace(group, id);
     }
     yield* this.#advance(group);
-    this.#save(group);
+    this.#store.save(group);
   }
 
   /** For an item whose value is deleted before it is done. */
   *remove(id: string, ticket: ItemTicket): Steps<void> {
     if (ticket.group === undefined || ticket.place === undefined) return;
-    const group = this.#open(ticket.group, ticket);
+    const group = yield* this.#store.open(ticket.group, ticket);
     const mayReclaim = isCheckable(this.#keys, this.#keys.get(groupFolder + group.name), group.since);
     if (!mayReclaim || group.id === id || !(yield* isLost(this.#keys, id))) return yield* this.leave(id, ticket, false);
     // The group may have taken this place back already, and would exceed its limit if that counted twice.
     yield* this.#reclaimPlaces(group);
     yield* this.#advance(group);
-    this.#save(group);
+    this.#store.save(group);
+  }
+
+  /** Limits without a rate leave the group's, unless they have `noRate`. */
+  #setLimits(group: Group, limits: GroupLimits): void {
+    const formerHeldMs = heldMsOf(group);
+    const given = GroupRate.of(this.#keys, limits);
+    group.concurrency = limits.concurrency ?? 1;
+    if (given !== undefined) {
+      group.rate ??= given;
+      group.rate.setLimit(given.limit);
+      group.noRate = false;
+    } else if (this.#store.removesRate(limits)) {
+      group.wasHeld ||= group.rate !== undefined;
+      group.rate = undefined;
+      group.noRate = true;
+    }
+    // If the hold has ended, `#advance` moves the item.
+    if (group.isParked && isHeld(group) && heldMsOf(group) < formerHeldMs) this.#moveParked(group);
   }
 
   /** Gives the item the group's next number. Returns whether it has a place, and so keeps its position. */
@@ -170,9 +181,9 @@ export class Groups {
   }
 
   /** The item that got the last place may have got a later position with it, as one that was parked does. */
-  #wouldOvertake({ id, rate }: Group, item: PositionedItem): boolean {
-    if (rate === undefined || id === "") return false;
-    const position = positionOf(this.#keys, id);
+  #wouldOvertake(group: Group, item: PositionedItem): boolean {
+    if (!guardsOrder(group) || group.id === "") return false;
+    const position = positionOf(this.#keys, group.id);
     return item.position < position && this.#keys.has(waitingFolder + position);
   }
 
@@ -202,13 +213,13 @@ export class Groups {
     this.#freePlace(group, item.id);
     const number = place > group.last || this.#keys.has(keyBehind(group, place)) ? ++group.last : place;
     group.first = Math.min(group.first, number);
-    if (group.rate !== undefined) group.demoted.push(number);
+    if (guardsOrder(group)) group.demoted.push(number);
     this.#putBehind(group, item, ticket, number);
   }
 
   /** Gives free places to the next items, or parks the next one. */
   *#advance(group: Group): Steps<void> {
-    if (group.isParked && !isWindowFull(group)) this.#moveParked(group);
+    if (group.isParked && !isHeld(group)) this.#moveParked(group);
     for (let count = 0; count < advancesMax && (hasFreePlace(group) || mayPark(group)); count++) {
       const next = yield* this.#nextOf(group);
       if (next === undefined) return;
@@ -218,14 +229,14 @@ export class Groups {
     }
   }
 
-  /** The item is due at once, unless the window is full. */
+  /** The item is due at once, unless the group is held. */
   #putInFront(group: Group, item: WaitingItem, marks: string): void {
-    group.isParked = isWindowFull(group);
-    if (group.isParked) this.#waiting.park(item, marks, group.rate?.remainingMs ?? 0);
+    group.isParked = isHeld(group);
+    if (group.isParked) this.#waiting.park(item, marks, heldMsOf(group));
     else this.#waiting.advance(item, this.#waiting.newPosition() + marks);
   }
 
-  /** Gives the parked item the position that the window now calls for. Returns false if it no longer waits. */
+  /** Gives the parked item the position that the group's hold now calls for. Returns false if it no longer waits. */
   #moveParked(group: Group): boolean {
     const { id, name } = group;
     const position = positionOf(this.#keys, id);
@@ -280,73 +291,6 @@ export class Groups {
     if (marks !== ticket.marks || ticket.place !== undefined)
       writeTicket(this.#keys, item.id, { ...ticket, place: undefined, marks });
   }
-
-  /** An idle group gets the ticket's concurrency, and a group without a rate gets the ticket's. */
-  #open(name: string, ticket: ItemTicket): Group {
-    const group = this.#groups.get(name) ?? this.#read(name) ?? this.#idle(name, ticket.concurrency ?? 1);
-    this.#groups.set(name, group);
-    group.rate ??= GroupRate.of(this.#keys, ticket);
-    return group;
-  }
-
-  #idle(name: string, concurrency: number): Group {
-    const counters = { id: "", concurrency, places: 0, running: 0, since: this.#keys.revision, first: 1, last: 0 };
-    return groupOf(name, counters, undefined, false);
-  }
-
-  #read(name: string): Group | undefined {
-    const record = this.#keys.get(groupFolder + name);
-    const fields = parseItemRecord(record);
-    if (fields === undefined) return undefined;
-    const { id, concurrency, places, running, since, first, last } = fields;
-    if (!isConcurrency(concurrency) || !isCount(places) || !isCount(running)) return undefined;
-    if (!isCount(since) || !isCount(first) || !isCount(last)) return undefined;
-    const rate = GroupRate.of(this.#keys, fields, record?.modRevision);
-    // The key of an idle group is deleted a little after its window has ended.
-    if (places === 0 && rate?.remainingMs === 0) return undefined;
-    const counters = { id, concurrency, places, running, since, first, last };
-    return groupOf(name, counters, rate, rate !== undefined && fields["parked"] === true);
-  }
-
-  /** Follows `#advance`, so a group without a place has no item behind. */
-  #save({ name, id, concurrency, places, running, since, first, last, rate, isParked }: Group): void {
-    const windowMs = rate?.remainingMs ?? 0;
-    if (places > 0 || windowMs > 0) {
-      const counters: Counters = { id, concurrency, places, running, since, first, last };
-      const fields = rate === undefined ? counters : { ...counters, ...rate.fields, parked: isParked || undefined };
-      const value = bytesOfName(JSON.stringify(fields));
-      if (places > 0) return this.#keys.update(groupFolder + name, value);
-      return this.#keys.updateFor(groupFolder + name, value, windowMs);
-    }
-    this.#keys.delete(groupFolder + name);
-    this.#groups.delete(name);
-  }
-}
-
-function groupOf(name: string, counters: Counters, rate: GroupRate | undefined, isParked: boolean): Group {
-  // A spread takes several times as long.
-  const { id, concurrency, places, running, since, first, last } = counters;
-  return { id, concurrency, places, running, since, first, last, name, storedLast: last, demoted: [], rate, isParked };
-}
-
-/** Each item that waits with a place will use one of the window's starts. */
-function hasFreePlace({ concurrency, places, running, rate }: Group): boolean {
-  return places < concurrency && (rate === undefined || Math.max(0, places - running) < rate.allowed);
-}
-
-function isWindowFull({ rate }: Group): boolean {
-  return rate !== undefined && rate.allowed <= 0;
-}
-
-/** While an item waits with a place, the take that finds it advances the group. */
-function mayPark(group: Group): boolean {
-  return isWindowFull(group) && !group.isParked && group.places < group.concurrency && group.places <= group.running;
-}
-
-/** For an item with a place. With a rate, it does not overtake one that a lowered limit has sent behind. */
-function mayStart(group: Group, place: number): boolean {
-  if (group.running >= group.concurrency) return false;
-  return group.rate === undefined || (!isWindowFull(group) && place < group.first);
 }
 
 function countStart(group: Group, id: string): void {

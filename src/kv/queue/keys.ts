@@ -8,6 +8,7 @@
 
 import { operationsMax } from "../limits.ts";
 import type { Execution } from "../machine/execution.ts";
+import { dueTimeOf } from "../machine/lease-time.ts";
 import { type DraftedChange, type DraftedState, forEachRecord } from "../machine/transaction-run.ts";
 import { bytesOfName, type KeyRange, keyName } from "../rows/keys.ts";
 import type { LeaseId } from "../rows/lease-id.ts";
@@ -70,6 +71,23 @@ export class QueueKeys {
 
   has(name: string): boolean {
     return this.get(name) !== undefined;
+  }
+
+  /** The key as it was before the command. */
+  stored(name: string): KeyRecord | undefined {
+    const used = this.#use(name);
+    return this.#execution.batch.present(used.key, used.name);
+  }
+
+  /** The cluster time until the key's lease is due, which may be negative. Infinity if it has none. */
+  remainingTtlMsOf({ leaseId, ttlMs }: KeyRecord & { readonly ttlMs?: number }): number {
+    if (ttlMs !== undefined) return ttlMs;
+    if (leaseId === 0) return Number.POSITIVE_INFINITY;
+    const { batch, termStartTime } = this.#execution;
+    const lease = batch.leases.get(leaseId);
+    // The command itself grants it.
+    if (lease === undefined) return 0;
+    return dueTimeOf(lease, { termStartTime, lastRestartTime: batch.leases.lastRestartTime }) - this.time;
   }
 
   /** Creates the key again if it exists, so that its `createRevision` is the command's. */

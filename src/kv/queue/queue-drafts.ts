@@ -11,6 +11,8 @@ import { WaitingKeys } from "./waiting.ts";
 export interface QueueDraft {
   readonly keys: QueueKeys;
   readonly waiting: WaitingKeys;
+  /** As in `QueueDrafts`. */
+  readonly now: number;
 }
 
 export class QueueDrafts {
@@ -32,7 +34,7 @@ export class QueueDrafts {
     let queue = this.#queues.get(prefix);
     if (queue === undefined) {
       const keys = new QueueKeys(this.#execution, prefix, this.#state);
-      queue = { keys, waiting: new WaitingKeys(keys, this.now) };
+      queue = { keys, waiting: new WaitingKeys(keys, this.now), now: this.now };
       this.#queues.set(prefix, queue);
     }
     return queue;

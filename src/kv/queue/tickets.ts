@@ -9,14 +9,20 @@ import { bytesOfName } from "../rows/keys.ts";
 import type { KeyRecord } from "../rows/record.ts";
 import { isCount, parseFlatRecord, type QueueKeys } from "./keys.ts";
 
-/** The value of `ticket/<id>`. */
-export interface ItemTicket {
-  /** Comes with `concurrency`, the limit that the item was added with, or had at its last place. */
-  readonly group?: string | undefined;
+/** A group's limits, as a ticket has them, and the put of `limits/<group>`. */
+export interface GroupLimits {
   readonly concurrency?: number | undefined;
-  /** Like `concurrency`, for the group's rate. `parseRateFields` checks them. Since cluster version 18. */
+  /** `parseRateFields` checks them. Since cluster version 18. */
   readonly rateMax?: unknown;
   readonly ratePerMs?: unknown;
+  /** True removes the group's rate. Since cluster version 19. */
+  readonly noRate?: unknown;
+}
+
+/** The value of `ticket/<id>`. Its limits are those that the item was added with, or had at its last place. */
+export interface ItemTicket extends GroupLimits {
+  /** Comes with `concurrency`. */
+  readonly group?: string | undefined;
   /** The item's number in its group, while it has a place. */
   readonly place?: number | undefined;
   /** The marks of the position that the item had before it went behind. */
@@ -41,6 +47,12 @@ export function parseTicket(record: Pick<KeyRecord, "value"> | undefined): ItemT
     (batch === undefined || matches(batch, ticketNamePattern)) &&
     (token === undefined || typeof token === "string");
   return isValid ? fields : undefined;
+}
+
+/** Undefined for a value that no queue wrote. */
+export function parseLimits(record: Pick<KeyRecord, "value"> | undefined): GroupLimits | undefined {
+  const fields = parseFlatRecord(record);
+  return isConcurrency(fields?.["concurrency"]) ? fields : undefined;
 }
 
 export function readTicket(keys: QueueKeys, id: string): ItemTicket | undefined {

@@ -4,7 +4,17 @@
  * of a cluster version.
  */
 
-import { batchFolder, countsKeyOf, endOfFolder, queuesPrefix, ticketFolder } from "../../base/queue-format.ts";
+import {
+  batchFolder,
+  countsKeyOf,
+  endOfFolder,
+  groupControlClusterVersion,
+  limitsFolder,
+  pausedKey,
+  pauseFolder,
+  queuesPrefix,
+  ticketFolder,
+} from "../../base/queue-format.ts";
 import { keyName } from "../rows/keys.ts";
 import type { KeyRecord } from "../rows/record.ts";
 import type { Steps } from "../rows/steps.ts";
@@ -13,24 +23,34 @@ import { parseRateFields } from "./group-rate.ts";
 import { Groups, type PositionedItem } from "./groups.ts";
 import type { NameRange } from "./heads.ts";
 import type { QueueKeys } from "./keys.ts";
+import { Pauses, parsePauseMs } from "./pauses.ts";
 import type { QueueDrafts } from "./queue-drafts.ts";
 import { queuePrefixLengthOf } from "./take.ts";
-import { parseTicket, readTicket, ticketNamePattern, writeTicket } from "./tickets.ts";
+import { type GroupLimits, parseLimits, parseTicket, readTicket, ticketNamePattern, writeTicket } from "./tickets.ts";
 
 const ticketRange: NameRange = [ticketFolder, endOfFolder(ticketFolder)];
 /** With a longer prefix, a group's keys could exceed the limit on keys. */
 const prefixBytesMax = queuesPrefix.length + queueNameBytesMax + 1;
 
-/** Whether a put of this key and value may have `track`: it is a new ticket, or a batch's record. */
+/** Whether a put of this key and value may have `track`: a new ticket, a batch's record, a pause, or a group's limits. */
 export function isTrackable(key: Uint8Array, value: Uint8Array): boolean {
   const prefixBytes = queuePrefixLengthOf(key);
-  if (prefixBytes === undefined || prefixBytes > prefixBytesMax) return false;
+  if (prefixBytes === undefined) return false;
   const name = keyName(key).slice(prefixBytes);
-  if (!name.startsWith(ticketFolder))
-    return batchOfKey(name) !== undefined && parseBatchCounts({ value }) !== undefined;
-  const ticket = parseTicket({ value });
-  if (ticket === undefined || ticket.place !== undefined) return false;
-  return (ticket.rateMax ?? ticket.ratePerMs) === undefined || parseRateFields(ticket) !== undefined;
+  if (name === pausedKey) return parsePauseMs({ value }) !== undefined;
+  if (prefixBytes > prefixBytesMax) return false;
+  if (name.startsWith(ticketFolder)) {
+    const ticket = parseTicket({ value });
+    return ticket?.place === undefined && hasValidRate(ticket);
+  }
+  if (groupBelow(pauseFolder, name) !== undefined) return parsePauseMs({ value }) !== undefined;
+  if (groupBelow(limitsFolder, name) !== undefined) return hasValidRate(parseLimits({ value }));
+  return batchOfKey(name) !== undefined && parseBatchCounts({ value }) !== undefined;
+}
+
+function hasValidRate(limits: GroupLimits | undefined): boolean {
+  if (limits === undefined) return false;
+  return (limits.rateMax ?? limits.ratePerMs) === undefined || parseRateFields(limits) !== undefined;
 }
 
 /** Whether the queue had tickets before the command. The result is cached, so other queues read no key for an item. */
@@ -43,12 +63,14 @@ export function* hasTickets(keys: QueueKeys): Steps<boolean> {
 
 export class Tracker {
   readonly #keys: QueueKeys;
+  readonly #pauses: Pauses;
   readonly #groups: Groups;
   readonly #batches: Batches;
 
   constructor(queues: QueueDrafts, prefix: string) {
     this.#keys = queues.of(prefix).keys;
-    this.#groups = new Groups(queues.of(prefix));
+    this.#pauses = new Pauses(queues.of(prefix));
+    this.#groups = new Groups(queues.of(prefix), this.#pauses);
     this.#batches = new Batches(queues, prefix);
   }
 
@@ -56,9 +78,29 @@ export class Tracker {
   *track(name: string): Steps<void> {
     const batch = batchOfKey(name);
     if (batch !== undefined) return this.#batches.open(batch);
-    const id = name.slice(ticketFolder.length);
-    const ticket = name.startsWith(ticketFolder) ? readTicket(this.#keys, id) : undefined;
-    if (ticket !== undefined) yield* this.#groups.add(id, ticket);
+    if (name.startsWith(ticketFolder)) {
+      const id = name.slice(ticketFolder.length);
+      const ticket = readTicket(this.#keys, id);
+      if (ticket !== undefined) yield* this.#groups.add(id, ticket);
+    } else if (this.#keys.clusterVersion >= groupControlClusterVersion) yield* this.#control(name);
+  }
+
+  *#control(name: string): Steps<void> {
+    const updated = groupBelow(limitsFolder, name);
+    if (updated !== undefined) {
+      const limits = parseLimits(this.#keys.get(name));
+      this.#keys.delete(name);
+      if (limits !== undefined) yield* this.#groups.update(updated, limits);
+    } else if (name === pausedKey || name.startsWith(pauseFolder)) {
+      this.#pauses.begin(name);
+      yield* this.onPauseChanged(name);
+    }
+  }
+
+  /** For the key of a pause that is put or deleted. A queue's own pause needs nothing, since workers watch its key. */
+  *onPauseChanged(name: string): Steps<void> {
+    const group = groupBelow(pauseFolder, name);
+    if (group !== undefined) yield* this.#groups.onHoldChanged(group);
   }
 
   /** Returns whether a take may start this due item. Otherwise the item now waits for a place. */
@@ -89,6 +131,12 @@ export class Tracker {
       this.#keys.delete(ticketFolder + id);
     } else if (ticket.token !== undefined) writeTicket(this.#keys, id, { ...ticket, token: undefined });
   }
+}
+
+/** Undefined unless `name` is a group's key in this folder. */
+function groupBelow(folder: string, name: string): string | undefined {
+  const group = name.slice(folder.length);
+  return name.startsWith(folder) && ticketNamePattern.test(group) ? group : undefined;
 }
 
 /** Undefined unless `name` is the key of a batch's record. */

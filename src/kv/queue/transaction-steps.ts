@@ -10,7 +10,15 @@
  * can change further keys. In return, a line advances in the revision that ends an item.
  */
 
-import { deadFolder, itemFolder, runningFolder, ticketFolder, waitingFolder } from "../../base/queue-format.ts";
+import {
+  deadFolder,
+  groupControlClusterVersion,
+  itemFolder,
+  pauseFolder,
+  runningFolder,
+  ticketFolder,
+  waitingFolder,
+} from "../../base/queue-format.ts";
 import { groupsClusterVersion } from "../limits.ts";
 import type { Execution } from "../machine/execution.ts";
 import type { TransactionDraft } from "../machine/transaction-run.ts";
@@ -52,7 +60,8 @@ export function mayChangeQueues({ success, failure }: Transaction): boolean {
     if (operation.kind === "txn") return mayChangeQueues(operation.transaction);
     const write = queueWriteOf(operation);
     if (write === undefined) return false;
-    return isTracked(write) || vacates(write) || dropsTicket(write) || lineStepOfWrite(write) !== undefined;
+    if (isTracked(write) || vacates(write) || dropsTicket(write) || resumesGroup(write)) return true;
+    return lineStepOfWrite(write) !== undefined;
   };
   return success.some(isStep) || failure.some(isStep);
 }
@@ -74,17 +83,22 @@ export function* withQueueChanges(
     for (const step of steps) if (step.kind === "join") yield* lines.join(step.item, step.position);
   }
   if (queues.changedKeys().some(({ key, name }) => draft.state.hasChanged(key, name))) return null;
-  // The first write of each queue decides the order of the changes, so an earlier version must not see a ticket's deletion.
-  const seen = writes.filter((write) => execution.clusterVersion >= groupRepairClusterVersion || !dropsTicket(write));
   if (execution.clusterVersion >= groupsClusterVersion)
-    for (const [prefix, own] of byQueue(seen.filter((write) => isTracked(write) || movesItem(write))))
+    for (const [prefix, own] of byQueue(writes.filter((write) => isEvent(write, execution.clusterVersion))))
       yield* track(execution, queues, prefix, own);
   return merged(draft, queues);
 }
 
+/** The first such write of each queue decides the order of the changes, so a version must not see a later one's events. */
+function isEvent(write: QueueWrite, clusterVersion: number): boolean {
+  if (dropsTicket(write)) return clusterVersion >= groupRepairClusterVersion;
+  if (resumesGroup(write)) return clusterVersion >= groupControlClusterVersion;
+  return isTracked(write) || movesItem(write);
+}
+
 function* track({ batch }: Execution, queues: QueueDrafts, prefix: string, writes: readonly QueueWrite[]): Steps<void> {
   const tracker = new Tracker(queues, prefix);
-  if (writes.some(movesItem) && (yield* hasTickets(queues.of(prefix).keys))) {
+  if (writes.some((write) => movesItem(write) || resumesGroup(write)) && (yield* hasTickets(queues.of(prefix).keys))) {
     for (const { name, operation } of writes.filter(dropsTicket))
       yield* tracker.dropTicket(name.slice(ticketFolder.length), batch.present(operation.key));
     const ran = new Set<string>();
@@ -102,6 +116,7 @@ function* track({ batch }: Execution, queues: QueueDrafts, prefix: string, write
       const isDone = ran.has(id) && !deadNames.has(deadFolder + id);
       yield* tracker.end(id, write.operation.kind === "put" ? "dead" : isDone ? "done" : "removed");
     }
+    for (const { name } of writes.filter(resumesGroup)) yield* tracker.onPauseChanged(name);
   }
   for (const write of writes) if (isTracked(write)) yield* tracker.track(write.name);
 }
@@ -150,6 +165,10 @@ function vacates({ name, operation }: QueueWrite): boolean {
 
 function dropsTicket({ name, operation }: QueueWrite): boolean {
   return operation.kind === "delete" && name.startsWith(ticketFolder);
+}
+
+function resumesGroup({ name, operation }: QueueWrite): boolean {
+  return operation.kind === "delete" && name.startsWith(pauseFolder);
 }
 
 /** Whether the write bears on the place or the outcome of an existing item. */

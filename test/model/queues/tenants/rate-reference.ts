@@ -11,12 +11,13 @@ import { type Item, isActive } from "./item.ts";
 
 interface State {
   readonly rate: Rate | undefined;
-  /** The end of the last window, and its starts. */
+  /** The times of the last window, and its starts. */
+  readonly startsAt: number;
   readonly endsAt: number;
   readonly starts: number;
 }
 
-const withoutWindow = { endsAt: 0, starts: 0 };
+const withoutWindow = { startsAt: 0, endsAt: 0, starts: 0 };
 
 export class RateReference {
   readonly #name: string;
@@ -51,6 +52,8 @@ export class RateReference {
     this.#update((state) => {
       const isOpen = now < state.endsAt;
       if (isOpen) this.#noteChange(state, rate, now);
+      if (isOpen && rate !== undefined)
+        return [{ ...state, rate, endsAt: Math.min(state.endsAt, state.startsAt + perMsOf(rate)) }];
       if (isBusy || isOpen) return [{ ...state, rate: rate ?? state.rate }];
       return isDue && rate !== undefined ? [{ ...state, rate }] : [state, { ...state, rate }];
     });
@@ -75,7 +78,7 @@ export class RateReference {
       const { rate, endsAt, starts } = state;
       if (isFull(state, now)) return [];
       if (now < endsAt) return [{ ...state, starts: starts + 1 }];
-      return [{ rate, ...(rate ? { endsAt: now + Number.parseInt(rate.per, 10), starts: 1 } : withoutWindow) }];
+      return [{ rate, ...(rate ? { startsAt: now, endsAt: now + perMsOf(rate), starts: 1 } : withoutWindow) }];
     });
     check("no window has more than max starts", this.#states.length > 0, detail);
   }
@@ -88,9 +91,14 @@ export class RateReference {
   }
 
   #update(next: (state: State) => State[]): void {
-    const keyOf = ({ rate, endsAt, starts }: State): string => [rate?.max, rate?.per, endsAt, starts].join();
+    const keyOf = ({ rate, startsAt, endsAt, starts }: State): string =>
+      [rate?.max, rate?.per, startsAt, endsAt, starts].join();
     this.#states = [...new Map(this.#states.flatMap(next).map((state) => [keyOf(state), state])).values()];
   }
+}
+
+function perMsOf({ per }: Rate): number {
+  return Number.parseInt(per, 10);
 }
 
 function isFull({ rate, endsAt, starts }: State, now: number): boolean {

@@ -155,6 +155,68 @@ describe("a group's rate in the state machine", () => {
     stage.time = 60_000;
     expect(runAll(stage)).to.equal("3");
   });
+
+  const changes = {
+    "a shorter window in an add": addAll("3", { ...limited(1), ratePerMs: 1_000 }),
+    "its removal in an add": addAll("3", { ...inGroup(8), noRate: true }),
+    "its removal by a put of limits": txn(tracked("limits/Zw", { concurrency: 8, noRate: true })),
+  };
+  for (const [name, change] of Object.entries(changes))
+    it(`obeys ${name} from cluster version 19 on`, () => {
+      const next = [18, 19].map((version) => {
+        const stage = new Stage(version);
+        stage.apply(addAll("12", limited(1)));
+        runAll(stage);
+        stage.time = 1_000;
+        stage.apply(change);
+        return [runAll(stage).charAt(0), "limits/Zw" in stage.keys() && version === 19];
+      });
+      expect(next).to.deep.equal([
+        ["", false],
+        ["2", false],
+      ]);
+    });
+
+  it("shortens a window from its start, also after it was given a longer per", () => {
+    const stage = new Stage(19);
+    const setPer = (ratePerMs: number) => txn(tracked("limits/Zw", { concurrency: 8, rateMax: 1, ratePerMs }));
+    stage.apply(addAll("12", limited(1)));
+    runAll(stage);
+    stage.time = 10_000;
+    stage.apply(setPer(600_000), setPer(120_000), setPer(30_000));
+    const started = [29_999, 30_000].map((time) => runAll(Object.assign(stage, { time })));
+    expect(started).to.deep.equal(["", "2"]);
+  });
+});
+
+describe("a group's pause in the state machine", () => {
+  const addAll = (ids: string) => txn(...ids.split("").flatMap((id) => add(id, inGroup(2))));
+
+  it("does not exist below cluster version 19", () => {
+    const stage = new Stage(18);
+    stage.apply(txn(tracked("pause/Zw", {})), addAll("12"));
+    expect([stage.take(), stage.keys()["pause/Zw"]]).to.deep.equal([["1", "2"], "{}"]);
+  });
+
+  it("stores the documented keys, and parks one item until the key is deleted", () => {
+    const stage = new Stage(19);
+    stage.apply(addAll("123"), txn(tracked("pause/Zw", {})));
+    expect(stage.take()).to.deep.equal([]);
+    expect(stage.keys()).to.include({
+      "pause/Zw": "",
+      "at/1": "000031536000005-zzzzzzzz-000000000000000400000000-000031536000000-rate-delayed",
+      "at/2": behind(2),
+      "group/Zw":
+        '{"id":"1","concurrency":2,"places":1,"running":0,"since":2,"first":2,"last":3,"parked":true,"wasHeld":true}',
+    });
+    stage.apply(txn(remove("pause/Zw")));
+    expect([stage.take(), stage.take(["1", "2"]), stage.take(["3"]), stage.keys()]).to.deep.equal([
+      ["1", "2"],
+      ["3"],
+      [],
+      {},
+    ]);
+  });
 });
 
 describe("groups in the state machine", () => {

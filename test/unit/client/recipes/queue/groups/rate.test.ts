@@ -64,14 +64,24 @@ describe("a group's rate", () => {
     expect(await keys()).to.deep.equal([]);
   });
 
-  it("applies a raised max at once, and a changed per to the next window", async () => {
+  it("applies a raised max at once, and a longer per to the next window", async () => {
     await add("1234", limited(1));
     const startedIn = work();
     expect(await startedIn("10s")).to.equal("1");
-    await add("5", limited(3, "1s"));
+    await add("5", limited(3, "1h"));
     expect([await startedIn(), await startedIn(49_999)]).to.deep.equal(["23", ""]);
-    await add("678", limited(3, "1s"));
-    expect([await startedIn(1), await startedIn("1s")]).to.deep.equal(["456", "78"]);
+    await add("678", limited(3, "1h"));
+    expect([await startedIn(1), await startedIn("59m"), await startedIn("1m")]).to.deep.equal(["456", "", "78"]);
+  });
+
+  it("ends the open window a shorter per after its start", async () => {
+    await add("123", limited(1, "1d"));
+    const startedIn = work();
+    expect(await startedIn("10s")).to.equal("1");
+    await add("4", limited(1, "1m"));
+    expect([await startedIn(49_999), await startedIn(1), await startedIn("10s")]).to.deep.equal(["", "2", ""]);
+    await add("5", limited(1, "5s"));
+    expect([await startedIn(), await startedIn("5s")]).to.deep.equal(["3", "4"]);
   });
 
   it("lets no new item overtake a parked one, after a raised max or the window's end", async () => {
@@ -107,7 +117,10 @@ describe("a group's rate", () => {
     expect(listed.map(({ id, attempts }) => `${id}:${attempts}`)).to.deep.equal(["2:0", "3:0", "4:0"]);
     const record = await stage.cluster.client.getItem("balsa/queue/q/group/YQ");
     const expected = { concurrency: 3, places: 1, running: 0, isParked: true, rate: { max: 1, perMs: 60_000 } };
-    expect(record && parseGroupRecord(record.value)).to.deep.equal(expected);
+    expect(record && parseGroupRecord(record.value)).to.deep.equal({
+      ...expected,
+      fullUntil: Date.parse("2030-01-01T00:01Z"),
+    });
     await stage.cluster.advance("40s");
     expect(await stage.queue.oldestWaitMs()).to.equal(10_000);
   });
