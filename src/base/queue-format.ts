@@ -33,6 +33,8 @@ export const pausedKey = "index/paused";
  * import or a restore that loads such keys also writes this key at its end.
  */
 export const changedKey = "index/changed";
+/** The attempts that were cancelled and may still run. `stoppingKeyOf` names them. */
+export const stoppingFolder = "index/stopping/";
 /** The items' positions, by id. A position that equals its id is not stored. */
 export const pointerFolder = "at/";
 /** The positions that delayed items with a priority get when they are due, by their current position. */
@@ -90,6 +92,10 @@ export const groupRateClusterVersion = 18;
 export const groupControlClusterVersion = 19;
 /** The first cluster version in which a take copies the batch of an item's ticket into its running record. */
 export const runningBatchClusterVersion = 18;
+/** The first cluster version in which a cancelled attempt counts until it has stopped. */
+export const stoppingClusterVersion = 19;
+/** The longest time for which it counts. */
+export const stoppingMsMax = 10_000;
 /** Starts the positions with a negative priority. They sort behind any number of delayed items. */
 export const loweredPrefix = "~";
 /** Starts the position of an item behind the front of its line. As a time, it is never due. */
@@ -250,6 +256,27 @@ export function parseLineKey(name: string): LineKey | undefined {
 /** The name under which a group's items wait for a place, as if behind the front of a line. No line has such a name. */
 export function lineOfGroup(group: string): string {
   return `@${group}`;
+}
+
+/** The value of a key below `stoppingFolder`. Lines, groups, batches and queues have the names that they have in keys. */
+export interface StoppingRecord {
+  /** The item that was cancelled. */
+  readonly id: string;
+  /** The cluster time from which it holds nothing back. The key is deleted a little later. */
+  readonly end: number;
+  readonly line?: string | undefined;
+  readonly group?: string | undefined;
+  /** The batch whose last step waits in this queue. */
+  readonly finallyOf?: string | undefined;
+  /** The queue that has a copy of this key, because it gets the last step of the item's batch. */
+  readonly copyIn?: string | undefined;
+  /** In that copy, the attempt's queue. */
+  readonly copyOf?: string | undefined;
+}
+
+/** The key of a cancelled attempt. `slot` is `<worker>/<slot>`, which may have several of them after a timeout. */
+export function stoppingKeyOf(slot: string, fence: number): string {
+  return `${stoppingFolder}${slot}.${fence}`;
 }
 
 /** The key of a batch's record. */

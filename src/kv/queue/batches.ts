@@ -1,6 +1,6 @@
 /**
  * @module
- * Counts the items of a batch as they end, and adds its last step. Every rule here is part of cluster version 16.
+ * Counts the items of a batch as they end, and adds its last step. Every rule here is part of a cluster version.
  *
  * The last step's value is stored in the queue that gets it, under the names of the batch and of its queue. So the
  * permission to write a batch's record can release that value early, but adds nothing else to another queue.
@@ -25,7 +25,11 @@ interface Counts extends Readonly<Record<ItemOutcome | "total", number>> {
   readonly createdAt: number;
   /** The queue of the last step, as it appears in keys. */
   readonly finally?: string;
+  readonly cancelled?: unknown;
 }
+
+/** The first cluster version that marks the record of a cancelled batch. */
+export const batchMarkClusterVersion = 19;
 
 /** The longest name of a queue, as it appears in keys. */
 export const queueNameBytesMax = 2048;
@@ -58,13 +62,37 @@ export class Batches {
   }
 
   /** Does nothing if the item has counted already, or its batch was removed. The caller drops the ticket's token. */
-  count({ batch, token }: ItemTicket, outcome: ItemOutcome): void {
-    if (batch === undefined || token === undefined) return;
-    const before = this.#read(batch);
-    if (before?.token !== token || isFinished(before)) return;
+  count(ticket: ItemTicket, outcome: ItemOutcome): void {
+    const { batch } = ticket;
+    const before = this.#awaiting(ticket);
+    if (batch === undefined || before === undefined) return;
     const counts = { ...before, [outcome]: before[outcome] + 1 };
     if (isFinished(counts)) this.#finish(batch, counts);
     else this.#write(batch, counts);
+  }
+
+  /** Marks an unfinished batch. */
+  cancel(batch: string): void {
+    const counts = this.#read(batch);
+    if (counts === undefined || isFinished(counts) || counts.cancelled === true) return;
+    this.#write(batch, { ...counts, cancelled: true });
+  }
+
+  /** The queue that has stored a last step which waits for this item, as it appears in keys. */
+  finallyQueueOf(ticket: ItemTicket): string | undefined {
+    const queue = this.#awaiting(ticket)?.finally;
+    if (queue === undefined || ticket.batch === undefined) return undefined;
+    return this.#queues.of(`${queuesPrefix}${queue}/`).keys.has(this.#finallyKeyOf(ticket.batch)) ? queue : undefined;
+  }
+
+  /** The record in which the item has yet to count. */
+  #awaiting({ batch, token }: ItemTicket): Counts | undefined {
+    const counts = batch === undefined || token === undefined ? undefined : this.#read(batch);
+    return counts === undefined || counts.token !== token || isFinished(counts) ? undefined : counts;
+  }
+
+  #finallyKeyOf(batch: string): string {
+    return finallyKeyOf(this.#prefix.slice(queuesPrefix.length, -1), batch);
   }
 
   #finish(batch: string, counts: Counts): void {
@@ -73,7 +101,7 @@ export class Batches {
     this.#write(batch, counts, Math.min(Math.max(this.#queues.now, createdAt, 1) + keepMs, expiresAtMax));
     if (counts.finally === undefined) return;
     const { keys, waiting } = this.#queues.of(`${queuesPrefix}${counts.finally}/`);
-    const key = finallyKeyOf(this.#prefix.slice(queuesPrefix.length, -1), batch);
+    const key = this.#finallyKeyOf(batch);
     const value = keys.get(key)?.value;
     if (value === undefined || value.length > finallyBytesMax) return;
     let id = waiting.newPosition();

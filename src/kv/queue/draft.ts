@@ -24,6 +24,8 @@ import {
   pointerFolder,
   runningBatchClusterVersion,
   runningFolder,
+  stoppingClusterVersion,
+  stoppingKeyOf,
   timerFolder,
   waitingFolder,
   workerFolder,
@@ -36,11 +38,19 @@ import { bytesOfName, keyName } from "../rows/keys.ts";
 import type { Steps } from "../rows/steps.ts";
 import type { PositionedItem } from "./groups.ts";
 import type { NameRange } from "./heads.ts";
-import { type ItemRecord, ownFieldsOf, parseItemRecord, type QueueKeys } from "./keys.ts";
+import {
+  type ItemRecord,
+  lastErrorOf,
+  ownFieldsOf,
+  parseItemRecord,
+  type QueueKeys,
+  runningErrorClusterVersion,
+} from "./keys.ts";
 import { Lines } from "./lines.ts";
 import { frontRange } from "./lost-items.ts";
-import { type QueueDraft, QueueDrafts } from "./queue-drafts.ts";
+import { QueueDrafts } from "./queue-drafts.ts";
 import { RateWindow } from "./rate.ts";
+import { endStopping, StoppingAttempts } from "./stopping.ts";
 import { prefixOfQueue, type Take, type TakenItem, type TakeResult } from "./take.ts";
 import { readTicket } from "./tickets.ts";
 import { hasTickets, Tracker } from "./tracker.ts";
@@ -56,8 +66,8 @@ const timerRange: NameRange = [timerFolder, endOfFolder(timerFolder)];
 const heldRange: NameRange = [heldFolder, endOfFolder(heldFolder)];
 
 /**
- * The keys of a range that one command passes over, because they are not due, are suspects, or are malformed. The keys
- * with a negative priority are one range, and all others another.
+ * The keys of a range that one command passes over, because they are not due, are suspects, wait for a cancelled
+ * attempt, or are malformed. The keys with a negative priority are one range, and all others another.
  */
 const skippedKeysMax = 1024;
 /** The most keys that one command moves by their timers. */
@@ -93,7 +103,7 @@ export function* draftTake(execution: Execution, take: Take): Steps<TakeDraft | 
     return { kind: "leaseNotFound", leaseId: take.leaseId };
   const isTracked = execution.clusterVersion >= groupsClusterVersion && (yield* hasTickets(keys));
   const tracker = isTracked ? new Tracker(queues, prefix) : undefined;
-  const result = yield* new TakeRun(queues.of(prefix), tracker, take, execution).run();
+  const result = yield* new TakeRun(queues, prefix, tracker, take, execution).run();
   return { kind: "draft", result, changes: queues.changes() };
 }
 
@@ -103,6 +113,7 @@ interface DueItem extends PositionedItem {
 }
 
 class TakeRun {
+  readonly #queues: QueueDrafts;
   readonly #keys: QueueKeys;
   readonly #waiting: WaitingKeys;
   readonly #take: Take;
@@ -127,9 +138,14 @@ class TakeRun {
   #nextTime = Number.POSITIVE_INFINITY;
   /** The cluster time until the first of the parked items that this command has passed over is due. */
   #parkedMs = Number.POSITIVE_INFINITY;
+  #stopping: StoppingAttempts | undefined;
+  /** Finite once a cancelled attempt has held an item back. */
+  #stoppingMs = Number.POSITIVE_INFINITY;
 
-  constructor(queue: QueueDraft, tracker: Tracker | undefined, take: Take, execution: Execution) {
+  constructor(queues: QueueDrafts, prefix: string, tracker: Tracker | undefined, take: Take, execution: Execution) {
+    const queue = queues.of(prefix);
     const { keys } = queue;
+    this.#queues = queues;
     this.#keys = keys;
     this.#waiting = queue.waiting;
     this.#tracker = tracker;
@@ -160,8 +176,9 @@ class TakeRun {
       return { end: "rate", nextTime: 0, waitMs: window.remainingMs, items: this.#items };
     const hasNextTime = end === "empty" && Number.isFinite(this.#nextTime);
     const result = { end, nextTime: hasNextTime ? this.#nextTime : 0, items: this.#items };
-    const waitMs = Math.min(this.#parkedMs, this.#waiting.parkedMs);
-    return end === "empty" && Number.isFinite(waitMs) ? { ...result, waitMs } : result;
+    const parkedMs = end === "empty" ? Math.min(this.#parkedMs, this.#waiting.parkedMs) : Number.POSITIVE_INFINITY;
+    const waitMs = Math.min(parkedMs, this.#stoppingMs);
+    return (end === "empty" || end === "limit") && Number.isFinite(waitMs) ? { ...result, waitMs } : result;
   }
 
   /** Acknowledges the slot's item if that is the finished one, and returns any other to the worker again. */
@@ -182,6 +199,10 @@ class TakeRun {
       if (keys.delete(heldFolder + name)) this.#released++;
       if (this.#lines !== undefined) yield* this.#lines.leave(running.id);
       if (this.#tracker !== undefined) yield* this.#tracker.end(running.id, "done");
+    } else if (finished !== 0 && keys.clusterVersion >= stoppingClusterVersion) {
+      // The item may have been cancelled, and its `run` has returned before the worker noticed.
+      const stopping = stoppingKeyOf(name, finished);
+      endStopping(this.#queues, keys.prefix, stopping, keys.get(stopping));
     }
     this.#free.push(slot);
   }
@@ -190,6 +211,7 @@ class TakeRun {
     if (this.#isResultFull) return "bound";
     if (!this.#take.fills || this.#free.length === 0) return "full";
     if (this.#keys.get(pausedKey) !== undefined) return "paused";
+    this.#stopping = yield* StoppingAttempts.of(this.#keys);
     const allowed = Math.min(yield* this.#allowedItems(), this.#window?.allowed ?? Number.POSITIVE_INFINITY);
     if (allowed <= 0) return "limit";
     if (!(yield* this.#renameDueItems())) return "bound";
@@ -218,7 +240,10 @@ class TakeRun {
     if (runningMax === 0) return Number.POSITIVE_INFINITY;
     const head = this.#keys.headOf(heldRange);
     yield* this.#keys.load(head, runningMax + this.#released);
-    return runningMax + this.#released - head.names.length;
+    const { count = 0, waitMs = 0 } = this.#stopping ?? {};
+    const allowed = runningMax + this.#released - head.names.length - count;
+    if (count > 0 && allowed < this.#free.length) this.#stoppingMs = waitMs;
+    return allowed;
   }
 
   /** Moves the due items that have a priority to their position. False if more are due than one command moves. */
@@ -259,10 +284,18 @@ class TakeRun {
       if (name === undefined) return;
       if (isStored) at++;
       const item = this.#dueItemAt(name);
-      if (item === undefined) skipped++;
-      else if (this.#tracker === undefined || (yield* this.#tracker.start(item))) this.#start(item);
+      if (item === undefined || (this.#stopping && (yield* this.#waitsFor(this.#stopping, item)))) skipped++;
+      else if (this.#tracker === undefined || (yield* this.#tracker.start(item, this.#stopping))) this.#start(item);
       else this.#heldBack++;
     }
+  }
+
+  /** Whether a cancelled attempt holds the item back. Notes the time of the wait. */
+  *#waitsFor(stopping: StoppingAttempts, { id, fields }: DueItem): Steps<boolean> {
+    const tracker = this.#tracker;
+    const waits = stopping.precede(fields) || (tracker !== undefined && (yield* tracker.waitsFor(stopping, id)));
+    if (waits) this.#stoppingMs = stopping.waitMs;
+    return waits;
   }
 
   /** Undefined unless the key has an item that this worker may start now. */
@@ -287,6 +320,8 @@ class TakeRun {
     if (this.#copiesOwn) Object.assign(fields, ownFieldsOf(record));
     if (this.#tracker !== undefined && keys.clusterVersion >= runningBatchClusterVersion)
       Object.assign(fields, { batch: readTicket(keys, id)?.batch });
+    if (attempts > 0 && keys.clusterVersion >= runningErrorClusterVersion)
+      Object.assign(fields, { error: lastErrorOf(record) });
     const running = bytesOfName(JSON.stringify(fields));
     keys.delete(waitingFolder + from);
     if (from !== id) keys.delete(pointerFolder + id);

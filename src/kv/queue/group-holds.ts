@@ -31,6 +31,11 @@ export function hasFreePlace(group: Group): boolean {
   return rate === undefined || Math.max(0, places - running) < rate.allowed;
 }
 
+/** Whether these cancelled attempts, which may still run, use all the places in which no item runs. */
+export function isFilledBy(stopping: number, { concurrency, running }: Group): boolean {
+  return running < concurrency && running + stopping >= concurrency;
+}
+
 /** While an item waits with a place, the take that finds it advances the group. */
 export function mayPark(group: Group): boolean {
   return isHeld(group) && !group.isParked && group.places < group.concurrency && group.places <= group.running;

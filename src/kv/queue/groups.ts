@@ -31,7 +31,7 @@ import {
   waitingFolder,
 } from "../../base/queue-format.ts";
 import type { Steps } from "../rows/steps.ts";
-import { guardsOrder, hasFreePlace, heldMsOf, isHeld, mayPark, mayStart } from "./group-holds.ts";
+import { guardsOrder, hasFreePlace, heldMsOf, isFilledBy, isHeld, mayPark, mayStart } from "./group-holds.ts";
 import { GroupRate } from "./group-rate.ts";
 import { type Group, GroupStore } from "./group-store.ts";
 import { parseItemRecord, type QueueKeys } from "./keys.ts";
@@ -103,18 +103,25 @@ export class Groups {
   }
 
   /** For a due item that a take has found. Returns whether it starts; otherwise it has gone behind. */
-  *start(item: PositionedItem, ticket: ItemTicket): Steps<boolean> {
+  *start(item: PositionedItem, ticket: ItemTicket, stopping = 0): Steps<boolean> {
     const { group: name, place } = ticket;
     if (name === undefined) return true;
     const group = yield* this.#store.open(name, ticket);
     // An item has no place in an idle group, unless the group's key was deleted from outside.
     const joins = place === undefined || group.places === 0;
-    const starts = joins ? yield* this.#join(group, item, ticket) : mayStart(group, place);
+    const starts = joins ? yield* this.#join(group, item, ticket, stopping) : mayStart(group, place);
     if (starts) countStart(group, item.id);
     else if (!joins) this.#demote(group, item, ticket, place);
     yield* this.#advance(group);
     this.#store.save(group);
     return starts;
+  }
+
+  /** Whether only the group's `stopping` attempts, which were cancelled, keep this item from using its place. */
+  *waitsForStopping({ group: name, place }: ItemTicket, stopping: number): Steps<boolean> {
+    if (stopping === 0 || name === undefined || place === undefined) return false;
+    const group = yield* this.#store.find(name);
+    return group !== undefined && group.places > 0 && isFilledBy(stopping, group);
   }
 
   /** For an item whose waiting key, running key, value or ticket is deleted. */
@@ -166,12 +173,14 @@ export class Groups {
   }
 
   /** Gives the item the group's next number. Returns whether it has a place, and so keeps its position. */
-  *#join(group: Group, item: PositionedItem, ticket: ItemTicket): Steps<boolean> {
+  *#join(group: Group, item: PositionedItem, ticket: ItemTicket, stopping = 0): Steps<boolean> {
     // A deletion of a range, or through etcd's API, frees no place. The group must not wait for those items forever.
     if (!hasFreePlace(group) && group.id !== "" && this.#hasLostLastItem(group))
       Object.assign(group, { places: 0, running: 0, isParked: false });
     yield* this.#advance(group);
-    const isNext = group.first > group.last && hasFreePlace(group) && !this.#wouldOvertake(group, item);
+    // An item that has to wait with its place needs a due position, which it gets from behind.
+    const isFree = hasFreePlace(group) && !isFilledBy(stopping, group);
+    const isNext = group.first > group.last && isFree && !this.#wouldOvertake(group, item);
     // A restore may have set the counter back.
     do group.last++;
     while (!isNext && this.#keys.has(keyBehind(group, group.last)));

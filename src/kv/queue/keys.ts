@@ -253,6 +253,16 @@ export function ownFieldsOf({ own }: ItemRecord): object | undefined {
   return { ...(isAtLeast(attemptsMax, 1) && { attemptsMax }), ...(isAtLeast(backoffMs, 0) && { backoffMs }), own };
 }
 
+/** The first cluster version in which a take copies an item's last error into its running record. */
+export const runningErrorClusterVersion = 19;
+
+/** Undefined unless the item has an error that survives being encoded again, and leaves room in a record. */
+export function lastErrorOf({ error }: ItemRecord): string | undefined {
+  if (typeof error !== "string") return undefined;
+  const text = JSON.stringify(error);
+  return text.length <= recordBytesMax / 2 && !/[\u0100-\uffff]/.test(text) ? error : undefined;
+}
+
 function isAtLeast(value: unknown, min: number): boolean {
   return typeof value === "number" && Number.isSafeInteger(value) && value >= min;
 }

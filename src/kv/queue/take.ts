@@ -75,7 +75,10 @@ export interface TakeResult {
   readonly end: (typeof takeEnds)[number];
   /** If `end` is `empty`, the time at which the next delayed item is due. Otherwise, or if there is none, 0. */
   readonly nextTime: number;
-  /** The cluster time until a window ends: the queue's if `end` is `rate`, or the first of a group if it is `empty`. */
+  /**
+   * The cluster time until a window ends: the queue's if `end` is `rate`, or the first of a group if it is `empty`. With
+   * `empty` and `limit`, it also bounds the wait for a cancelled attempt.
+   */
   readonly waitMs?: number;
   readonly items: readonly TakenItem[];
 }

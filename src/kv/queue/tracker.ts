@@ -25,6 +25,7 @@ import type { NameRange } from "./heads.ts";
 import type { QueueKeys } from "./keys.ts";
 import { Pauses, parsePauseMs } from "./pauses.ts";
 import type { QueueDrafts } from "./queue-drafts.ts";
+import type { StoppingAttempts } from "./stopping.ts";
 import { queuePrefixLengthOf } from "./take.ts";
 import { type GroupLimits, parseLimits, parseTicket, readTicket, ticketNamePattern, writeTicket } from "./tickets.ts";
 
@@ -104,9 +105,15 @@ export class Tracker {
   }
 
   /** Returns whether a take may start this due item. Otherwise the item now waits for a place. */
-  *start(item: PositionedItem): Steps<boolean> {
+  *start(item: PositionedItem, stopping?: StoppingAttempts): Steps<boolean> {
     const ticket = readTicket(this.#keys, item.id);
-    return ticket === undefined || (yield* this.#groups.start(item, ticket));
+    return ticket === undefined || (yield* this.#groups.start(item, ticket, stopping?.inGroup(ticket.group)));
+  }
+
+  /** Whether this due item has a place that a cancelled attempt of its group still uses. */
+  *waitsFor(stopping: StoppingAttempts, id: string): Steps<boolean> {
+    const ticket = readTicket(this.#keys, id);
+    return ticket !== undefined && (yield* this.#groups.waitsForStopping(ticket, stopping.inGroup(ticket.group)));
   }
 
   /** For an item whose waiting or running key is deleted. */

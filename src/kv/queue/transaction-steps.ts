@@ -1,6 +1,7 @@
 /**
  * @module
- * What a transaction does to lines, since cluster version 15, and to groups and batches, since 16.
+ * What a transaction does to lines, since cluster version 15, to groups and batches, since 16, and to cancelled
+ * attempts, since 19.
  *
  * A put with `joinsLine` or `track` announces a new item. All other events are read from the writes by which every
  * release moves and ends items, so the clients of all releases keep lines, groups and batches going. The client builds
@@ -11,11 +12,17 @@
  */
 
 import {
+  addedKeyOf,
+  batchFolder,
+  cancelledFolder,
   deadFolder,
   groupControlClusterVersion,
   itemFolder,
   pauseFolder,
   runningFolder,
+  stoppingClusterVersion,
+  stoppingFolder,
+  stoppingKeyOf,
   ticketFolder,
   waitingFolder,
 } from "../../base/queue-format.ts";
@@ -23,14 +30,16 @@ import { groupsClusterVersion } from "../limits.ts";
 import type { Execution } from "../machine/execution.ts";
 import type { TransactionDraft } from "../machine/transaction-run.ts";
 import type { TransactionResult } from "../result.ts";
-import { keyName } from "../rows/keys.ts";
+import { bytesOfName, keyName } from "../rows/keys.ts";
 import type { KeyRecord } from "../rows/record.ts";
 import type { Steps } from "../rows/steps.ts";
 import type { Transaction, TransactionOperation } from "../transaction.ts";
+import { Batches, batchMarkClusterVersion } from "./batches.ts";
 import { groupRepairClusterVersion } from "./groups.ts";
 import { parseItemRecord } from "./keys.ts";
 import { type LineItem, Lines, parseLineItem } from "./lines.ts";
 import { QueueDrafts } from "./queue-drafts.ts";
+import { beginStopping, endStopping } from "./stopping.ts";
 import { queuePrefixLengthOf } from "./take.ts";
 import { hasTickets, Tracker } from "./tracker.ts";
 
@@ -76,6 +85,8 @@ export function* withQueueChanges(
   const writes = executedWrites(transaction, draft);
   if (writes.length === 0) return draft;
   const queues = new QueueDrafts(execution, now, draft.state);
+  if (execution.clusterVersion >= stoppingClusterVersion) trackStopping(execution, queues, writes);
+  if (execution.clusterVersion >= batchMarkClusterVersion) markCancelledBatch(queues, writes);
   for (const [prefix, steps] of byQueue(writes.map(lineStepOfWrite).filter((step) => step !== undefined))) {
     const lines = new Lines(queues.of(prefix));
     // Items leave first, since the scan for a line's next item sees none that this command has added.
@@ -94,6 +105,26 @@ function isEvent(write: QueueWrite, clusterVersion: number): boolean {
   if (dropsTicket(write)) return clusterVersion >= groupRepairClusterVersion;
   if (resumesGroup(write)) return clusterVersion >= groupControlClusterVersion;
   return isTracked(write) || movesItem(write);
+}
+
+/** A transaction cancels an attempt if it empties the slot, and puts its marker. */
+function trackStopping({ batch }: Execution, queues: QueueDrafts, writes: readonly QueueWrite[]): void {
+  for (const { prefix, name, operation } of writes) {
+    if (operation.kind === "delete" && name.startsWith(stoppingFolder))
+      endStopping(queues, prefix, name, batch.present(operation.key));
+    if (operation.kind !== "put" || !name.startsWith(cancelledFolder)) continue;
+    const slot = name.slice(cancelledFolder.length);
+    const running = batch.present(bytesOfName(prefix + runningFolder + slot));
+    if (running !== undefined && !queues.of(prefix).keys.has(runningFolder + slot))
+      beginStopping(queues, prefix, stoppingKeyOf(slot, running.modRevision), running);
+  }
+}
+
+/** `cancelBatch` starts by deleting only the number of added items. An adder and `removeBatch` write further keys. */
+function markCancelledBatch(queues: QueueDrafts, [write, other]: readonly QueueWrite[]): void {
+  if (other !== undefined || write?.operation.kind !== "delete" || !write.name.startsWith(batchFolder)) return;
+  const batch = write.name.slice(batchFolder.length, write.name.lastIndexOf("/"));
+  if (write.name === addedKeyOf(batch)) new Batches(queues, write.prefix).cancel(batch);
 }
 
 function* track({ batch }: Execution, queues: QueueDrafts, prefix: string, writes: readonly QueueWrite[]): Steps<void> {

@@ -7,6 +7,7 @@
 import { sleep } from "../../../../src/base/async/timer.ts";
 import { batchFolder, queuesPrefix } from "../../../../src/base/queue-format.ts";
 import { BalsaClient, textOf } from "../../../../src/client/index.ts";
+import { hasCode } from "../../../../src/client/support/thrown.ts";
 import { Random } from "../../../stage/random.ts";
 import { unlessNotFound } from "../queue-calls.ts";
 import {
@@ -58,8 +59,12 @@ async function addBatches(): Promise<void> {
   for (const [batch, total] of [...batchSizes.entries()].slice(first)) {
     while ((await released()) <= batch) await sleep(pollMs);
     const last = { queue: client.queue<number>(importsName), value: batch };
-    await rows.addBatch(batchIdOf(batch), rowsOf(batch, total).map(itemOf), { finally: last });
+    await rows.addBatch(batchIdOf(batch), rowsOf(batch, total).map(itemOf), { finally: last }).catch(unlessCancelled);
   }
+}
+
+function unlessCancelled(cause: unknown): void {
+  if (!hasCode(cause, "PRECONDITION_FAILED")) throw cause;
 }
 
 async function tidy(): Promise<void> {

@@ -12,7 +12,17 @@ import { itemIn } from "../../api/transaction.ts";
 import { decodeJson } from "../../support/json-value.ts";
 import { batchIdIn, mayBeInBatch, parseTicketFields } from "./batches/tickets.ts";
 import type { Found, PendingValue, Reading, Settled, View } from "./found.ts";
-import { parseDead, parsePlan, parseRunning, parseWaiting, type QueueLayout, silenceError } from "./layout.ts";
+import {
+  delayEndOfPlan,
+  type OwnOptions,
+  parseDead,
+  parsePlan,
+  parseRunning,
+  parseWaiting,
+  postponementsIn,
+  type QueueLayout,
+  silenceError,
+} from "./layout.ts";
 import { groupIn, orderingKeyIn } from "./options/ordering-key.ts";
 import { despiteCompaction, type QueueContext, recoverOrphans, type StoredRecord, stateOfOrphan } from "./orphans.ts";
 import * as transitions from "./transitions.ts";
@@ -24,6 +34,10 @@ export interface QueueItem<T> {
   readonly attempts: number;
   /** Why the last attempt of a waiting or dead item failed. */
   readonly error?: string;
+  /** How often it was postponed. Absent while that is 0. */
+  readonly postponements?: number;
+  /** When a waiting item becomes due. Absent once it is due. */
+  readonly at?: Date;
   /** What `run` returned for a done item. */
   readonly result?: unknown;
   /** Present if the item was added with one. */
@@ -147,7 +161,16 @@ export function stateOf({ found, pending }: View): QueueItem<unknown>["state"] |
 }
 
 export async function getQueueItem<T>(context: QueueContext, id: string): Promise<QueueItem<T> | undefined> {
-  return queueItemOf<T>(await find(context, id));
+  const reading = await find(context, id);
+  const item = queueItemOf<T>(reading);
+  const time = dueTimeOf(context, reading);
+  return item !== undefined && time > context.clock.now() ? { ...item, at: new Date(time) } : item;
+}
+
+/** When the item becomes due. Negative infinity unless it waits with a delay. */
+export function dueTimeOf({ layout }: Pick<ItemSource, "layout">, { found, pending }: View): number {
+  if (pending !== undefined && found?.state !== "running") return delayEndOfPlan(pending.plan);
+  return found?.state === "waiting" ? layout.delayEndOf(found.key) : Number.NEGATIVE_INFINITY;
 }
 
 export function queueItemOf<T>(
@@ -170,8 +193,7 @@ function itemOfFound<T>(found: Exclude<Found, { state: "stray" }>, value: T): Qu
         value,
         attempts,
         ...(typeof error === "string" ? { error } : null),
-        ...orderingKeyIn(own),
-        ...groupIn(own),
+        ...shownFieldsOf(own),
       };
     }
     case "running":
@@ -179,8 +201,7 @@ function itemOfFound<T>(found: Exclude<Found, { state: "stray" }>, value: T): Qu
         state: "running",
         value,
         attempts: found.slot.running.attempt,
-        ...orderingKeyIn(found.slot.running.own),
-        ...groupIn(found.slot.running.own),
+        ...shownFieldsOf(found.slot.running.own),
       };
     case "orphan": {
       const { running } = found.slot;
@@ -189,8 +210,7 @@ function itemOfFound<T>(found: Exclude<Found, { state: "stray" }>, value: T): Qu
         value,
         attempts: running.attempt,
         error: silenceError,
-        ...orderingKeyIn(running.own),
-        ...groupIn(running.own),
+        ...shownFieldsOf(running.own),
       };
     }
     case "dead":
@@ -206,17 +226,20 @@ export function parseItemOutcome(state: "dead" | "done", record: Item): Omit<Que
   if (state === "dead") {
     // Release 0.3 does not record the number.
     const { attempts = 1, error, own } = parseDead(record.value);
-    return { state, attempts, error, ...orderingKeyIn(own), ...groupIn(own) };
+    return { state, attempts, error, ...shownFieldsOf(own) };
   }
   const fields = parseJson(record.value);
-  const { attempts, result, line, group } = isObject(fields) ? fields : {};
+  const { attempts, result, line, group, postponements } = isObject(fields) ? fields : {};
   return {
     state,
     attempts: Number(attempts ?? 1),
     ...(result === undefined ? null : { result }),
-    ...orderingKeyIn({ line }),
-    ...groupIn({ group }),
+    ...shownFieldsOf({ line, group, postponements }),
   };
+}
+
+function shownFieldsOf(own: { readonly [Name in keyof OwnOptions]?: unknown } | undefined): object {
+  return { ...orderingKeyIn(own), ...groupIn(own), ...postponementsIn(own) };
 }
 
 /** Whether the key of a done item still counts. The cluster deletes it a little later. */

@@ -16,6 +16,8 @@ export interface Job<Result = unknown> extends Turn {
   readonly attempt: number;
   /** The limit of attempts for this item: its own, or else the worker's. */
   readonly attemptsMax: number;
+  /** How often the item was postponed. It restarts at 0 after `replace`, or the `retry` of a dead item. */
+  readonly postponements: number;
   /** Present if the item was added with one. */
   readonly orderingKey?: string;
   /** The id of the item's group, if it has one. */
@@ -35,14 +37,15 @@ export interface Job<Result = unknown> extends Turn {
   done(operations?: readonly Operation[], options?: { readonly result?: Result | undefined }): Promise<void>;
   /**
    * Ends the attempt now without counting it, and makes the item due again after a duration, or at a time. The item keeps
-   * its id, its options and its earlier attempts. As in a backoff, it stays the front of its line, frees its place in
-   * its group, has not ended for its batch, and blocks its repeat's ticks. A pending value of `replace` runs instead.
+   * its id, its options, its earlier attempts and its last error. As in a backoff, it stays the front of its line, frees
+   * its place in its group, has not ended for its batch, and blocks its repeat's ticks. A pending value of `replace` runs
+   * instead.
    *
    * Only the first of `postpone` and `done` takes effect. The other gets `PRECONDITION_FAILED`, like a former holder.
    * Returning from `run` afterwards acknowledges nothing.
    *
    * @example
-   * if (response.status === 429) return await job.postpone("30s");
+   * if (response.status === 429 && job.postponements < 10) return await job.postpone("30s");
    */
   postpone(when: Duration | Instant): Promise<void>;
 }

@@ -17,6 +17,7 @@
  * | done | deletes `item/<id>` and the running key, but not `dead/<id>` | advances it | frees its place | counts |
  * | removed | deletes `item/<id>` otherwise | advances it | frees its place | counts |
  *
+ * - A removal that puts `cancelled/<slot>` also gets a key below `index/stopping/`, until `endStopping` deletes it.
  * - A failed attempt (`fail`) is "moved", or "dead" if it was the last.
  * - To free a place, the node changes `ticket/<id>` and `group/<group>`, or deletes the key of an idle group. The next
  *   item that waits behind gets the place: a new waiting key replaces its old one, and its `at/` and `ticket/` change.
@@ -51,7 +52,9 @@ import {
   type ItemPosition,
   isAbsent,
   isLastAttempt,
+  type OwnOptions,
   parseDead,
+  postponementsIn,
   type QueueLayout,
   type Running,
   randomName,
@@ -59,6 +62,7 @@ import {
   uniqueName,
   type Waiting,
   type WrittenTicket,
+  withShortError,
   writtenAt,
 } from "./layout.ts";
 
@@ -89,6 +93,8 @@ const movedToEndMs = 1_000;
 /** Doubling stops at a day. A longer `backoff` is kept as it is. */
 const doubledMsMax = 86_400_000;
 const errorLengthMax = 4_096;
+/** A take drops an `own` that is longer as JSON. */
+const ownLengthMax = 1_024;
 
 // New items and values
 
@@ -164,10 +170,12 @@ export function recover(layout: QueueLayout, slot: FilledSlot, now: number): Tra
   };
 }
 
-/** `job.postpone`: lets the item wait until `time`, without counting the attempt. */
+/** `job.postpone`: lets the item wait until `time`, without counting the attempt. It keeps its last error. */
 export function postpone(layout: QueueLayout, slot: FilledSlot, time: number, now: number): Transition {
   const position = { name: uniqueName(time), isDelayed: time > now, ...marksOf(slot.running.from) };
-  const { then } = endUnfinished(layout, slot, enqueue(layout, uncounted(slot.running), position));
+  const { own, error } = slot.running;
+  const waiting = { ...uncounted(slot.running), own: postponed(own), error, isPostponed: true } as const;
+  const { then } = endUnfinished(layout, slot, enqueue(layout, waiting, position));
   return { if: [isHeld(layout, slot)], then };
 }
 
@@ -190,12 +198,18 @@ export function moveToEnd(layout: QueueLayout, slot: FilledSlot, now: number): T
   return endUnfinished(layout, slot, enqueue(layout, uncounted(slot.running), position));
 }
 
+/** The `run` of an attempt that may have been cancelled has settled, so nothing has to wait for it. */
+export function endStopping(layout: QueueLayout, slot: FilledSlot): Transition {
+  return { if: [], then: deleting(layout.stoppingOf(slot)) };
+}
+
 // Waiting and dead items
 
 /** Starts a dead item again, with all its attempts. */
 export function retry(layout: QueueLayout, id: string, dead: Item, now: number): Transition {
   const key = layout.dead + id;
-  const { priority, own } = parseDead(dead.value);
+  const { priority, own: stored } = parseDead(dead.value);
+  const own = stored && { ...stored, postponements: undefined };
   return {
     if: [writtenAt(key, dead.modRevision)],
     then: [...deleting(key), ...start(layout, id, { name: uniqueName(now), priority, own })],
@@ -388,9 +402,15 @@ function putBack(layout: QueueLayout, running: Running, now: number): Operation[
   return enqueue(layout, uncounted(running), { name, ...marksOf(from) });
 }
 
-/** The waiting record of an item whose attempt does not count. */
-function uncounted({ id, attempt, priority, own }: Running): Waiting {
-  return { id, attempts: attempt - 1, priority, own };
+/** The waiting record of an item whose attempt does not count. A nearly full disk takes it. */
+function uncounted(running: Running): Waiting {
+  const { id, attempt, priority, own, error } = withShortError(running);
+  return { id, attempts: attempt - 1, priority, own, error };
+}
+
+function postponed(own: OwnOptions | undefined): OwnOptions {
+  const counted = { ...own, postponements: (postponementsIn(own)?.postponements ?? 0) + 1 };
+  return JSON.stringify(counted).length > ownLengthMax ? { ...counted, tracestate: undefined } : counted;
 }
 
 function marksOf(position: string | undefined): Pick<ItemPosition, "isSuspect" | "hadFreeAttempt"> {

@@ -169,6 +169,7 @@ export const operations: Readonly<Record<string, ApiOperation>> = {
         value: anyValue,
         attempts: integer,
         "error?": text,
+        "postponements?": integer,
         "result?": anyValue,
         "orderingKey?": text,
         "group?": text,

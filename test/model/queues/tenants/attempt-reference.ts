@@ -138,7 +138,8 @@ export class AttemptReference {
       return;
     }
     const { waiting, dueAt, now } = end;
-    checkEqual(guarantee, [waiting.attempts, waiting.own, waiting.priority], [attempt - 1, own, priority]);
+    const counted = { ...own, postponements: (own?.postponements ?? 0) + 1 };
+    checkEqual(guarantee, [waiting.attempts, waiting.own, waiting.priority], [attempt - 1, counted, priority]);
     check(guarantee, waiting.error === undefined || waiting.error === error, `${id} has the error ${waiting.error}`);
     checkEqual("an item starts when it is due", Math.max(dueAt, now), Math.max(until, now));
     if (attempt > 1) this.#events.add("postponement after a failure");

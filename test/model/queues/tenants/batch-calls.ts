@@ -146,6 +146,7 @@ export class BatchCalls {
     try {
       await client.queue<Value>(mainQueue).addBatch(id, items, { finally: last });
     } catch (cause) {
+      if (hasCode(cause, "PRECONDITION_FAILED") && this.#reference.batches.get(id)?.isCancelled) return;
       if (!hasCode(cause, "BAD_REQUEST")) throw cause;
       hasFailed = true;
     }

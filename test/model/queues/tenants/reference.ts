@@ -48,6 +48,11 @@ export class Reference {
     return this.keys.has(`${mainQueue}/index/paused`);
   }
 
+  /** Whether a cancelled attempt may still hold items back. */
+  get hasStopping(): boolean {
+    return this.keys.values().some((key) => key.startsWith(`${mainQueue}/index/stopping/`));
+  }
+
   /** The times at which an item may start without a commit before it. */
   get wakeTimes(): number[] {
     const ends = [this.#queueRate, ...this.groups.rates].flatMap((rate) => rate.ends);
@@ -63,6 +68,7 @@ export class Reference {
     this.groups.reopen(commit.now);
     this.#applyAdditions(commit);
     this.#applyPositions(commit, returned);
+    if (this.hasStopping) for (const item of this.items.values()) item.overtaken = undefined;
     this.#applyTakes(commit);
     this.batches.endCommit([mainQueue, otherQueue].flatMap((queue) => addedIn(commit, queue)));
     const { puts, deletes } = commit.below("balsa/queue/");
@@ -74,7 +80,7 @@ export class Reference {
   /** An item that has to start, if a worker has a free slot. */
   shortfall(now: number): Shortfall | undefined {
     const shortfalls = this.groups.shortfalls(now);
-    if (this.isPaused) return undefined;
+    if (this.isPaused || this.hasStopping) return undefined;
     if (this.#queueRate.mayBeFull(now)) return void this.events.add("wait for the queue's rate");
     const isPlain = (item: Item): boolean =>
       (item.value.group ?? item.formerGroup) === undefined && this.#frontOf(item) === item;

@@ -128,7 +128,9 @@ class Simulation implements JobListener {
       this.#workers.endRuns(0.8, ["return", "return", "done", "error"]);
       await this.#advance(0);
       const [start, takes] = [clock.now(), this.#workers.takes];
-      const mayWake = this.#reference.wakeTimes.some((time) => time >= start && time <= start + pollMs);
+      const mayWake =
+        this.#reference.hasStopping ||
+        this.#reference.wakeTimes.some((time) => time >= start && time <= start + pollMs);
       await this.#advance(pollMs);
       // A watch that has just been opened reports a commit a little later.
       const polls = mayWake || this.#changedAt > start - pollMs ? 0 : this.#workers.takes - takes;

@@ -166,6 +166,10 @@ class BatchAdder {
     const { keys, items, digest } = this.#batch;
     const stored = await readBatch(this.#context, keys);
     if (stored === undefined) return undefined;
+    if (stored.record.cancelled) {
+      const detail = "a batch of this id was cancelled; use another id, or call removeBatch first";
+      throw new BalsaError("PRECONDITION_FAILED", detail);
+    }
     const { total, added } = stored.progress;
     if (total !== items.length)
       throw badRequest(`a batch of this id has ${total} items, and this call has ${items.length}; use another id`);

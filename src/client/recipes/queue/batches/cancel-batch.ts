@@ -37,7 +37,7 @@ export async function cancelBatch(context: QueueContext, id: string, check?: Che
 
 /**
  * Without the key `added`, every adder takes the batch for complete. It is not compared, since an adder changes it faster
- * than this call reads it.
+ * than this call reads it. The node takes a transaction with only this deletion for a cancellation, and marks the record.
  */
 async function stopAdders(
   { client }: QueueContext,

@@ -45,6 +45,8 @@ export interface BatchRecord extends Counts {
   readonly finally?: string | undefined;
   /** A hash of the values of the call that created the record. Release 0.14 writes none. */
   readonly digest?: string | undefined;
+  /** Whether `cancelBatch` has met the batch unfinished. The node writes it, from cluster version 19 on. */
+  readonly cancelled?: true | undefined;
 }
 
 export interface BatchKeys {
@@ -76,7 +78,8 @@ export function parseBatchRecord(value: Uint8Array | undefined): BatchRecord | u
   const { token, keepMs, createdAt, finally: queue, digest } = fields;
   const times = { keepMs: Number(keepMs), createdAt: Number(createdAt) };
   const text = (field: unknown): string | undefined => (typeof field === "string" ? field : undefined);
-  return counts && { token, ...counts, ...times, finally: text(queue), digest: text(digest) };
+  const mark = fields["cancelled"] === true ? ({ cancelled: true } as const) : null;
+  return counts && { token, ...counts, ...times, finally: text(queue), digest: text(digest), ...mark };
 }
 
 /** The value of a batch's key `added`. */

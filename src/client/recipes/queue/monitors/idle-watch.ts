@@ -147,6 +147,8 @@ export class IdleWatch {
     }
     if (key === session.key) session.abandon(unregistered());
     else if (key.startsWith(layout.workers)) this.#listener.onRecoveryDue();
+    // A take that a cancelled attempt has held back responds with a time.
+    if (key.startsWith(layout.stopping)) return idle === undefined || Number.isFinite(idle.nextTime);
     return key === layout.paused || (key.startsWith(layout.held) && (idle === undefined || idle.end === "limit"));
   }
 }

@@ -46,7 +46,7 @@ describe("the details of a queue's items", () => {
       const [{ stack, ...plain } = expect.fail(state)] = await list(state, { stacks: true });
       expect(stack, state).to.include("no such archive").and.include("importArchive");
       expect(await list(state)).to.deep.equal([plain]);
-      expect(await stage.queue.get("a")).to.have.all.keys("state", "value", "attempts", "error");
+      expect({ id: "a", ...(await stage.queue.get("a")) }).to.deep.equal(plain);
     }
   });
 

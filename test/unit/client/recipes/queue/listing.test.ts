@@ -30,7 +30,7 @@ describe("the listings of a work queue", () => {
         state,
       ).to.deep.equal(expected[state] ?? []);
       expect(await from.count(state), state).to.equal(items.length);
-      for (const { id, at: _, ...item } of items) expect(item).to.deep.equal(await from.get(id));
+      for (const { id, ...item } of items) expect(item).to.deep.equal(await from.get(id));
     }
   }
 

@@ -196,6 +196,16 @@ describe("a queue's transitions", () => {
     expect(await stage.queue.counts()).to.deep.equal({ waiting: 1, running: 0, dead: 0 });
   });
 
+  it("endStopping deletes the key that the removal of a running item leaves", async () => {
+    const [id] = await prepare("plain", "running");
+    const { slot } = await read(id);
+    const isStopping = async () => (await stage.cluster.client.get(layout.stoppingOf(slot))) !== undefined;
+    await apply(transitions.removeRunning(layout, slot, "running"));
+    expect(await isStopping()).to.equal(true);
+    await apply(transitions.endStopping(layout, slot));
+    expect(await isStopping()).to.equal(false);
+  });
+
   it("changes the keys that its comments name when a job in a group fails", async () => {
     const [id, next] = await prepare("group", "running");
     const before = await revisions();
@@ -216,7 +226,7 @@ describe("a queue's transitions", () => {
   it("are all tested here, and shown in the diagram", () => {
     const names = Object.keys(transitions);
     const tested = [...cases, ...plainCases].map(([name]) => name);
-    expect([...new Set([...tested, ...Object.keys(additions), "addTick"])]).to.have.members(names);
+    expect([...new Set([...tested, ...Object.keys(additions), "addTick", "endStopping"])]).to.have.members(names);
     const page = readFileSync(new URL("../../../../../docs/architecture/queues.md", import.meta.url), "utf8");
     expect(page.split("```")[1]?.match(/\w+/g)).to.include.members(names);
   });

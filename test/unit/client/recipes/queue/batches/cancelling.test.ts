@@ -58,6 +58,24 @@ describe("the items of a batch", () => {
     expect(stage.requests.filter((request) => request.includes("ticket"))).to.deep.equal([]);
   });
 
+  it("cannot be added again after cancelBatch, even on a full disk, until removeBatch", async () => {
+    await stage.queue.addBatch("b", itemsOf(2));
+    stage.setFreeSpace("scarce");
+    await stage.queue.cancelBatch("b");
+    stage.setFreeSpace("ample");
+    for (const count of [2, 3]) {
+      const error = await failureOf(stage.queue.addBatch("b", itemsOf(count)));
+      expect(error).to.include({ code: "PRECONDITION_FAILED", outcome: "not-applied" });
+      expect(error).to.have.property("message").that.includes("removeBatch");
+    }
+    await stage.queue.removeBatch("b");
+    await stage.queue.addBatch("b", itemsOf(2));
+    expect(await drain(stage)).to.deep.equal([0, 1]);
+    // A finished batch gets no mark.
+    await stage.queue.cancelBatch("b");
+    await stage.queue.addBatch("b", itemsOf(2));
+  });
+
   it("are listed apart from those of others", async () => {
     await stage.queue.addBatch("a", [{ value: "a" }, { value: "later", delay: "1h" }, { value: "grouped", group }]);
     await stage.queue.addBatch("b", itemsOf(many, { group }));
@@ -193,7 +211,7 @@ describe("cancelBatch", () => {
     expect(await stage.queue.cancelBatch("b")).to.equal(added);
     release();
     await adding;
-    await add(itemsOf(many));
+    expect(await failureOf(add(itemsOf(many)))).to.include({ code: "PRECONDITION_FAILED" });
     expect(await stage.queue.batch("b")).to.include({ added: many, removed: many, finished: true });
     expect(await drain(stage)).to.deep.equal([]);
     expect(await drain(stage, "last")).to.deep.equal(ended(many));

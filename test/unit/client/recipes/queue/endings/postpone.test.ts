@@ -6,6 +6,7 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import { type Job, PermanentError, type WorkOptions } from "../../../../../../src/client/index.ts";
+import { parseWaiting } from "../../../../../../src/client/recipes/queue/layout.ts";
 import { queueStage } from "../../../../../support/client/queue-stage.ts";
 import { failureOf } from "../../../../../support/until.ts";
 
@@ -34,11 +35,75 @@ describe("job.postpone", () => {
     return { runs, ...(runs[0] ?? expect.fail("nothing has run")) };
   }
 
+  it("is counted through failures and death, until a retry or a replacement", async () => {
+    const { runs } = await holdOne({ attempts: 2, backoff: "0s", keep: "1h" });
+    const end = async (how: "postpone" | "fail" | "finish"): Promise<unknown> => {
+      const { job, fail, finish } = runs.at(-1) ?? expect.fail("nothing has run");
+      if (how === "postpone") await job.postpone("0s");
+      if (how === "fail") fail(new Error("down"));
+      else finish();
+      await stage.settle();
+      return (await stage.queue.get("a"))?.postponements;
+    };
+    const counted = [await end("postpone"), await end("fail"), await end("postpone"), await end("fail")];
+    expect(counted).to.deep.equal([1, 1, 2, 2]);
+    await stage.queue.retry("a");
+    await stage.settle();
+    await end("postpone");
+    await stage.queue.add("b", { id: "a", replace: true });
+    await end("postpone");
+    await stage.cluster.advance("1s");
+    await end("postpone");
+    await end("finish");
+    expect(runs.map(({ job }) => job.postponements)).to.deep.equal([0, 1, 1, 2, 0, 1, 0, 1]);
+    expect(await Array.fromAsync(stage.queue.list("done"))).to.have.nested.property("0.postponements", 1);
+  });
+
+  it("keeps the last error, and marks the item until its next attempt ends", async () => {
+    const { runs, fail } = await holdOne({ backoff: "1s" });
+    const stored = async () => {
+      const { items } = await stage.cluster.client.listPage({ prefix: "balsa/queue/q/index/waiting/" });
+      return parseWaiting(items[0]?.value ?? expect.fail("nothing waits"));
+    };
+    fail(new Error("dówn \ud83d"));
+    await stage.cluster.advance("1s");
+    const error = "dówn \ud83d";
+    for (const postponements of [1, 2]) {
+      await runs.at(-1)?.job.postpone("1s");
+      runs.at(-1)?.finish();
+      expect(await stage.queue.get("a")).to.include({ attempts: 1, postponements, error });
+      expect(await stored()).to.include({ isPostponed: true });
+      await stage.cluster.advance("1s");
+    }
+    runs.at(-1)?.fail(new Error("again"));
+    await stage.settle();
+    expect(await stored())
+      .to.include({ error: "again" })
+      .and.not.have.property("isPostponed");
+  });
+
+  it("keeps the start of a long error on a nearly full disk", async () => {
+    const { runs, fail } = await holdOne({ backoff: "0s" });
+    fail(new Error("界".repeat(4_000)));
+    await stage.settle();
+    stage.setFreeSpace("scarce");
+    await runs[1]?.job.postpone("1m");
+    runs[1]?.finish();
+    expect(await stage.queue.get("a")).to.include({ error: "界".repeat(512), postponements: 1 });
+  });
+
   it("counts no attempt, and neither stores an error nor acknowledges", async () => {
     await stage.queue.add("a", { id: "a" });
     const runs = postponeOnce({ attempts: 1, keep: "1h" });
     await stage.cluster.advance("29s");
-    expect(await stage.queue.get("a")).to.deep.equal({ state: "waiting", value: "a", attempts: 0 });
+    const at = new Date(stage.cluster.now.getTime() + 1_000);
+    expect(await stage.queue.get("a")).to.deep.equal({
+      state: "waiting",
+      value: "a",
+      attempts: 0,
+      postponements: 1,
+      at,
+    });
     expect(await stage.queue.count("delayed")).to.equal(1);
     await stage.cluster.advance("2s");
     expect([runs, stage.errors]).to.deep.equal([["a 1 0", "a 1 30"], []]);
