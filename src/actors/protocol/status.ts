@@ -42,7 +42,7 @@ export function voterAlarms(members: readonly MemberHealth[], isManaged: boolean
   return members.flatMap((member): VoterAlarm[] => {
     const { id, isVoter, fault } = member;
     if (!isVoter || fault === null) return [];
-    return [{ kind: `voter-${fault}`, nodes: [id], detail: detailOf(member, fault, isManaged) }];
+    return [{ kind: `voter-${fault}`, nodes: [id], detail: detailOf(member, fault, riskOf(members), isManaged) }];
   });
 }
 
@@ -53,8 +53,19 @@ function lostMemberAdvice(id: string, isManaged: boolean): string {
     : `If it is lost for good, run: balsa member replace ${id}, or balsa member remove ${id}`;
 }
 
-function detailOf({ id, lagEntries, lagBytes }: MemberHealth, fault: MemberFault, isManaged: boolean): string {
-  const risk = "so the cluster tolerates one failure less";
+function riskOf(members: readonly MemberHealth[]): string {
+  const voters = members.filter(({ isVoter }) => isVoter);
+  const spare = voters.filter(({ fault }) => fault === null).length - (Math.floor(voters.length / 2) + 1);
+  if (spare < 0) return "so the cluster has no healthy majority";
+  return spare === 0 ? "so one more failure stops the cluster" : `so ${spare + 1} more failures stop the cluster`;
+}
+
+function detailOf(
+  { id, lagEntries, lagBytes }: MemberHealth,
+  fault: MemberFault,
+  risk: string,
+  isManaged: boolean,
+): string {
   switch (fault) {
     case "unreachable":
       return `the voter ${id} does not respond, ${risk}. Start it, or check its network. ${lostMemberAdvice(id, isManaged)}`;

@@ -160,6 +160,7 @@ export function checkReadiness(
       detail: leaderId === null ? withoutLeader(node.leadership) : `${leaderId} leads in term ${term}`,
     },
     checkMember(identity.nodeId, configuration),
+    ...checkRemoval(identity.nodeId, node.leadership),
     {
       name: "state",
       ok: node.readable,
@@ -198,6 +199,15 @@ function checkMember(nodeId: string, configuration: Configuration): ReadinessChe
     return { name, ok: false, detail: `${nodeId} is a learner still, and is to be promoted` };
   }
   return { name, ok: true, detail: `${nodeId} is a member` };
+}
+
+/** Listed only while it fails. After a restart, all that a removed node knows is that its log does not name it. */
+function checkRemoval(nodeId: string, { removed, leaderId, configuration }: LeadershipChanged): ReadinessCheck[] {
+  const failing = (detail: string): ReadinessCheck[] => [{ name: "removed", ok: false, detail }];
+  if (removed) return failing(`${nodeId} was removed from the cluster`);
+  const { voters, members } = configuration;
+  if (leaderId !== null || voters.length === 0 || Object.hasOwn(members, nodeId)) return [];
+  return failing(`${nodeId} was removed from the cluster, unless it is joining and has lost its leader`);
 }
 
 /** The age of the newest scheduled backup; null if there is none yet, and undefined without a schedule. */

@@ -2,6 +2,7 @@ import { expect } from "chai";
 import { describe, it } from "mocha";
 import type { NodeView } from "../../../../src/actors/ingress/context.ts";
 import { memberFaults } from "../../../../src/actors/protocol/ingress-raft.ts";
+import { voterAlarms } from "../../../../src/actors/protocol/status.ts";
 import { createCounterMemory, SharedCounters } from "../../../../src/actors/runtime/shared-counters.ts";
 import { emptyConfiguration, type Member } from "../../../../src/raft/types.ts";
 import { alarmFamily } from "../../../../src/server/status/metrics.ts";
@@ -12,7 +13,12 @@ const member: Member = { httpAddr: "h:1", raftAddr: "h:2", incarnation: "", stan
 
 const nowMs = 100_000;
 
-function failing(memberIds: readonly string[], freshAtMs = nowMs - 100, voters = memberIds): readonly string[] {
+function failing(
+  memberIds: readonly string[],
+  freshAtMs = nowMs - 100,
+  voters = memberIds,
+  leadership: Partial<NodeView["leadership"]> = {},
+): readonly string[] {
   const counters = new SharedCounters(createCounterMemory());
   counters.set("freshAtMs", freshAtMs);
   counters.set("appliedIndex", 3);
@@ -33,6 +39,7 @@ function failing(memberIds: readonly string[], freshAtMs = nowMs - 100, voters =
         members: Object.fromEntries(memberIds.map((id) => [id, member])),
       },
       removed: false,
+      ...leadership,
     },
     alarms: [],
     clockAlarm: null,
@@ -45,6 +52,25 @@ function failing(memberIds: readonly string[], freshAtMs = nowMs - 100, voters =
   );
 }
 
+describe("a voter's alarm", () => {
+  it("says how many more failures stop the cluster, whatever its learners do", () => {
+    const riskOf = (voters: number, down: number): string | undefined => {
+      const members = Array.from({ length: voters + 1 }, (_, at) => {
+        const fault = at < down ? ("unreachable" as const) : null;
+        return { id: `n${at}`, isVoter: at < voters, fault, lagEntries: 0, lagBytes: 0 };
+      });
+      return /so ([^.]+)/.exec(voterAlarms(members, false)[0]?.detail ?? "")?.[1];
+    };
+    expect([riskOf(3, 1), riskOf(4, 1), riskOf(5, 1), riskOf(5, 2), riskOf(3, 2)]).to.deep.equal([
+      "one more failure stops the cluster",
+      "one more failure stops the cluster",
+      "2 more failures stop the cluster",
+      "one more failure stops the cluster",
+      "the cluster has no healthy majority",
+    ]);
+  });
+});
+
 describe("ingress: readiness", () => {
   it("holds for a member that has caught up with a leader", () => {
     expect(failing(["n1", "n2"])).to.deep.equal([]);
@@ -52,6 +78,14 @@ describe("ingress: readiness", () => {
 
   it("fails for a node that is not among the members, saying so", () => {
     expect(failing(["n2", "n3"])).to.deep.equal(["member: n1 is not among the members"]);
+  });
+
+  it("says that a node was removed, also if a restart has left only its log", () => {
+    const removal = (ids: string[], removed: boolean): string | undefined =>
+      failing(ids, nowMs, ids, { leaderId: null, removed }).find((check) => check.startsWith("removed"));
+    expect(removal(["n1", "n2"], true)).to.equal("removed: n1 was removed from the cluster");
+    expect(removal(["n2"], false)).to.include("n1 was removed");
+    expect([removal(["n1", "n2"], false), removal([], false)]).to.deep.equal([undefined, undefined]);
   });
 
   it("fails for a learner that is to become a voter", () => {
