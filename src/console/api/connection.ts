@@ -6,7 +6,7 @@
 import type { Api } from "./api.ts";
 
 export interface ConnectionStatus {
-  readonly state: "connecting" | "ready" | "no-quorum" | "not-ready" | "lost";
+  readonly state: "connecting" | "ready" | "no-quorum" | "removed" | "not-ready" | "lost";
   /** The node's explanation; empty if there is none. */
   readonly detail: string;
 }
@@ -31,8 +31,15 @@ export async function loadConnection(api: Api, signal: AbortSignal): Promise<Con
   }
 }
 
+/** Whether the node has only its own state, which may be outdated. */
+export function isLeaderless({ state }: ConnectionStatus): boolean {
+  return state === "no-quorum" || state === "removed";
+}
+
 export function connectionOf({ ready, checks = [] }: Readiness): ConnectionStatus {
   if (ready) return { state: "ready", detail: "" };
+  const removal = checks.find(({ name }) => name === "removed");
+  if (removal !== undefined) return { state: "removed", detail: removal.detail };
   const leader = checks.find(({ name }) => name === "leader");
   if (leader !== undefined) return { state: "no-quorum", detail: leader.detail };
   return { state: "not-ready", detail: checks.map(({ detail }) => detail).join("; ") };

@@ -9,7 +9,7 @@ import { bytesIn } from "../../client/support/bytes.ts";
 import type { Api } from "./api.ts";
 
 export interface SignedInUser {
-  /** The token's name; null without a token. */
+  /** The token's name; null without a token, and for the one in the node's directory. */
   readonly name: string | null;
   /** The node's `--tokens`. */
   readonly mode: "off" | "accepted" | "required";

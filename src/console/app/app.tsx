@@ -129,7 +129,14 @@ function WithToken({ token, onToken }: WithTokenProps): VNode {
     onToken(undefined);
     discardEdits();
   };
-  const account = <Account identity={session.identity} onSignIn={() => setWantsSignIn(true)} onSignOut={signOut} />;
+  const account = (
+    <Account
+      identity={session.identity}
+      hasToken={token !== undefined}
+      onSignIn={() => setWantsSignIn(true)}
+      onSignOut={signOut}
+    />
+  );
   return (
     <SessionContext.Provider value={session}>
       <Views account={account} />
@@ -139,13 +146,15 @@ function WithToken({ token, onToken }: WithTokenProps): VNode {
 
 interface AccountProps {
   readonly identity: SignedInUser;
+  /** The token in a node's directory has no name. */
+  readonly hasToken: boolean;
   readonly onSignIn: () => void;
   readonly onSignOut: () => void;
 }
 
-function Account({ identity: { name, mode }, onSignIn, onSignOut }: AccountProps): VNode | null {
+function Account({ identity: { name, mode }, hasToken, onSignIn, onSignOut }: AccountProps): VNode | null {
   if (mode === "off") return null;
-  if (name === null)
+  if (!hasToken)
     return (
       <Button kind="quiet" small onClick={onSignIn}>
         Sign in
@@ -153,7 +162,7 @@ function Account({ identity: { name, mode }, onSignIn, onSignOut }: AccountProps
     );
   return (
     <>
-      <Badge title="The name of your token">{visibleText(name)}</Badge>
+      <Badge title="The name of your token">{visibleText(name ?? "owner")}</Badge>
       <SignOut onSignOut={onSignOut} />
     </>
   );

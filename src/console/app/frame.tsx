@@ -28,6 +28,7 @@ const banners: Partial<Record<ConnectionStatus["state"], { tone: Tone; title: st
     title: "No quorum",
     text: "Reads and writes wait until a majority of the voters has elected a leader.",
   },
+  removed: { tone: "bad", title: "This node was removed", text: "Its data is outdated. Open the console of a member." },
   "not-ready": { tone: "warn", title: "This node is not ready", text: "Requests may fail until it is." },
 };
 

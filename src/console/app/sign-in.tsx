@@ -22,7 +22,7 @@ interface SignInProps {
 
 export function SignIn({ hasEnded, onSignIn, onCancel }: SignInProps): VNode {
   const [text, setText] = useState("");
-  const { isBusy, error, run } = useAction();
+  const { isBusy, error, run, clearError } = useAction();
   const submit = (event: Event): void => {
     event.preventDefault();
     run(async () => {
@@ -37,7 +37,7 @@ export function SignIn({ hasEnded, onSignIn, onCancel }: SignInProps): VNode {
   return (
     <div class="sign-in stack">
       <Card title="Sign in" description="The console shows what your token may see.">
-        <form class="stack" onSubmit={submit}>
+        <form class="stack" onSubmit={submit} onInput={clearError}>
           {hasEnded && error === undefined && <Notice tone="warn" title="Your token has expired or was revoked" />}
           {!isSecureContext && (
             <Notice tone="warn" title="This connection has no TLS">

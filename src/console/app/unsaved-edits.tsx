@@ -6,7 +6,9 @@
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { Button, Card, Confirm, CopyButton, Field, visibleText } from "../ui/index.ts";
+import { copyLineEnds } from "../views/keys/editor.tsx";
 import { discardEdits, type Edit, unsavedEdits, useUnsavedEdits } from "../views/keys/edits.tsx";
+import { storedTextOf } from "../views/keys/model/draft.ts";
 
 /** Asks first if an edit is unsaved. */
 export function SignOut({ onSignOut }: { readonly onSignOut: () => void }): VNode {
@@ -65,10 +67,10 @@ function EditText({ edit: { base, restored, name, draft, save } }: { readonly ed
   const hint =
     save?.isRunning === true ? "Its save was sent, and cannot be cancelled. A notice shows the outcome." : undefined;
   return (
-    <div class="unsaved-edit">
+    <div class="unsaved-edit" onCopy={(event) => copyLineEnds(event, draft)}>
       <Field label={label} value={draft.text} onInput={() => undefined} hint={hint} rows={4} mono readOnly />
       <div class="row end">
-        <CopyButton text={draft.text} />
+        <CopyButton text={storedTextOf(draft)} />
       </div>
     </div>
   );

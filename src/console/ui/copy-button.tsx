@@ -4,11 +4,18 @@
  */
 
 import type { VNode } from "preact";
-import { useState } from "preact/hooks";
+import { useEffect, useState } from "preact/hooks";
 import { Button } from "./controls.tsx";
+
+/** By then, the clipboard may hold something else. */
+const copiedMs = 5_000;
 
 export function CopyButton({ text }: { readonly text: string }): VNode {
   const [last, setLast] = useState<{ text: string; isCopied: boolean }>();
+  useEffect(() => {
+    const timer = last?.isCopied === true ? setTimeout(setLast, copiedMs) : undefined;
+    return () => clearTimeout(timer);
+  }, [last]);
   return (
     <>
       <span class="muted small-text" role="status">

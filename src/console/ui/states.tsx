@@ -9,6 +9,7 @@ import { messageOf } from "../../base/errors/caught.ts";
 import { type ErrorCode, errorKinds } from "../../base/errors/codes.ts";
 import { withoutCall } from "../../client/support/call-error.ts";
 import { balsaCodeOf, isOutcomeUnknown } from "../api/api.ts";
+import { isLeaderless } from "../api/connection.ts";
 import { useConnection } from "../api/session.ts";
 import type { Polled } from "../api/use-poll.ts";
 import type { Tone } from "./controls.tsx";
@@ -52,6 +53,7 @@ export function Notice({ tone = "info", title, children }: MessageProps & { read
 }
 
 const titles: Partial<Record<ErrorCode, string>> = {
+  BAD_REQUEST: "That was not accepted",
   FORBIDDEN: "Not allowed with this token",
   UNREACHABLE: "The node did not respond",
   CONNECTION_LOST: "The node did not respond",
@@ -95,9 +97,10 @@ interface LoadedProps<T> {
 
 /** Shows the result of `usePoll`. The last data stays while loads fail, unless the token may no longer see it. */
 export function WhenLoaded<T>({ polled: { data, error }, children }: LoadedProps<T>): VNode {
-  const { state } = useConnection();
+  const connection = useConnection();
+  const { state } = connection;
   // The shell's banner explains these.
-  const isOutage = state === "lost" || state === "no-quorum";
+  const isOutage = state === "lost" || isLeaderless(connection);
   if (balsaCodeOf(error) === "FORBIDDEN") return <Empty title="Not allowed with this token">{detailOf(error)}</Empty>;
   if (data !== undefined)
     return (
@@ -106,6 +109,7 @@ export function WhenLoaded<T>({ polled: { data, error }, children }: LoadedProps
         {children(data)}
       </>
     );
+  if (state === "removed") return <Empty title="Not available at this node" />;
   if (isOutage) return <Empty title="Not available now">This loads as soon as the cluster responds again.</Empty>;
   return error === undefined ? <Loading /> : <ProblemNotice error={error} />;
 }

@@ -90,6 +90,8 @@ describe("the console's administration in Chromium", function () {
 
   describe("a request that was sent", testSentRequests);
   describe("a cache group", testGroups);
+  describe("the messages of a form", testMessages);
+  describe("the error of a field", testFieldErrors);
   describe("events", testEvents);
 
   it("names the holder's host and pid before it releases a lock", async () => {
@@ -178,7 +180,7 @@ function testGroups(): void {
     await editGroup("changed");
     await putGroup("changed", "theirs/");
     await button("Save").click();
-    for (const text of ["Conflict: the group has changed", '"theirs/"']) await shows(dialog(), text);
+    for (const text of ["Conflict: the group has changed", "Prefixtheirs/"]) await shows(dialog(), text);
     expect(await button("Save").isDisabled()).to.equal(true);
     expect(await storedPrefix("changed")).to.equal("theirs/");
     await page.getByLabel("Overwrite the stored settings").check();
@@ -225,6 +227,86 @@ function testGroups(): void {
       statuses.push(await putGroup("tagged", "c/", { "If-Match": each }));
     expect(statuses).to.deep.equal([412, 412, 400, 400, 204, 412]);
   });
+}
+
+function testMessages(): void {
+  it("shows a conflict in a form that scrolls, and keeps it while the user decides", async () => {
+    const put = (ttl: string): Promise<unknown> => {
+      const body = JSON.stringify({ source: { origin: { url: cacheOrigin } }, ttl });
+      return fetch(`${origin}/cache/long`, { method: "PUT", body });
+    };
+    await page.setViewportSize({ width: 1280, height: 560 });
+    await put("30s");
+    await open("/admin");
+    await button("Edit long").click();
+    await put("40s");
+    await button("Save").click();
+    const box = await dialog().getByRole("alert").boundingBox();
+    const frame = await dialog().boundingBox();
+    expect(box && frame && box.y > frame.y && box.y + box.height < frame.y + frame.height).to.equal(true);
+    await page.getByLabel("Overwrite the stored settings").check();
+    await shows(dialog(), "Conflict: the group has changed");
+  });
+
+  it("says that a token's secret is lost with its response", async () => {
+    await open("/admin");
+    await button("Create token").click();
+    await page.getByLabel("Name").fill("lost");
+    const held = await confirmAndHold("Create", isWrite);
+    await held.fetch();
+    await held.abort();
+    await shows(dialog(), "its secret is lost");
+    await button("Revoke lost").waitFor();
+  });
+
+  it("reports a success, and only the last one", async () => {
+    await editGroup("brief");
+    await button("Save").click();
+    await shows(outcomes(), "The group brief was changed.");
+    await button("Delete brief").click();
+    await button("Delete", dialog()).click();
+    await shows(outcomes(), "The group brief was deleted.");
+    expect(await page.getByText("was changed").count()).to.equal(0);
+  });
+}
+
+function testFieldErrors(): void {
+  const cases = {
+    "Create token": [{ Name: " " }, { Name: "fine", "Expires after": "soon" }, { "Read prefixes": "k".repeat(5_000) }],
+    "Create group": [
+      { URL: cacheOrigin, Name: "a/b" },
+      { Name: "fine", URL: "nowhere" },
+      { URL: cacheOrigin, "Stale while revalidate": "1s" },
+      { "Load timeout": "1h" },
+      { "Time to live": "soon" },
+      { "Memory limit per node": "much" },
+    ],
+    "Add member": [
+      { "HTTP address": "nowhere", "Raft address": "nowhere", Id: "a b" },
+      { Id: "n9", "HTTP address": "no port" },
+      {
+        get "HTTP address"() {
+          return new URL(origin).host;
+        },
+        "Raft address": "no port",
+      },
+    ],
+  };
+  for (const [opener, steps] of Object.entries(cases))
+    it(`names the field that "${opener}" rejects, until a field changes`, async () => {
+      await open("/admin");
+      await button(opener).click();
+      if (opener === "Create group") await dialog().getByLabel("Source").selectOption("origin");
+      for (const step of steps) {
+        for (const [label, text] of Object.entries(step)) await dialog().getByLabel(label, { exact: true }).fill(text);
+        await dialog().getByRole("alert").waitFor({ state: "detached" });
+        await dialog().locator("[type=submit]").click();
+        expect(await dialog().getByRole("alert").locator("div").textContent()).to.match(
+          new RegExp(`^"${Object.keys(step).at(-1)}" (?!of|.*ttl)`),
+        );
+      }
+      problems = problems.filter((problem) => !problem.includes("status of 400"));
+    });
 }
 
 function testEvents(): void {

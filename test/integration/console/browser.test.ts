@@ -382,6 +382,7 @@ describe("the console in Chromium", function () {
       const { id } = await untilLeader();
       await open("/playground");
       await button(`${fault} ${id}`).click();
+      await shows(region("Notices"), `${fault} ${id}`);
       const successor = await untilLeader(id);
       await shows(page, `The leader is ${successor.id}`);
       expect((await fetch(`${cluster.playground}/key/${fault}`, { method: "PUT", body: "1" })).status).to.equal(204);

@@ -1,6 +1,6 @@
 /**
  * @module
- * What the console reports after a voter has died, in a real Chromium.
+ * What the console reports after a voter has died, was cut off or was removed, in a real Chromium.
  */
 
 import { expect } from "chai";
@@ -48,11 +48,43 @@ describe("the console after the leader has died", function () {
     for (const open of [() => page.getByRole("link", { name: "Cluster" }).click(), () => page.reload()]) {
       await open();
       await rowOf("Nodes").getByText("No link").waitFor();
+      await shows("so one more failure stops the cluster");
       const figures = (await rowOf("Nodes").getByRole("cell").allTextContents()).slice(4);
       expect(figures).to.deep.equal(["–", "–", "–", "–", "–", "unknown", "–"]);
       expect(await page.locator(".node.absent .lag").textContent()).to.equal("lag unknown");
       expect(await page.locator(".node.absent .cell").count()).to.equal(0);
     }
+    expect(problems).to.deep.equal([]);
+  });
+});
+
+describe("the console while a voter is cut off", function () {
+  this.timeout(120_000);
+
+  it("does not count it as up, and says at its own console that it was removed, also after a restart", async function () {
+    const path = findChromium() ?? skip(this, "no Chromium is on the PATH, and CHROMIUM names none");
+    await using cluster = await startCluster();
+    await using browser = await launchChromium(path);
+    const leader = await cluster.leader();
+    const cut = cluster.nodes.find((node) => node !== leader) ?? leader;
+    const origins = [leader, cut].map(({ httpUrl }) => String(httpUrl));
+    const page = await browser.newPage({ reducedMotion: "reduce" });
+    const problems = recordProblems(page, origins);
+    const shows = (text: string): Promise<void> => page.getByText(text).first().waitFor();
+    await page.goto(`${origins[0]}/ui#/cluster`);
+    await shows("3 of 3");
+    await cluster.partition([cut.id]);
+    for (const text of [`${cut.id} is unreachable`, "2 of 3", "one more failure stops the cluster"]) await shows(text);
+
+    await leader.client.members.remove(cut.id);
+    await cluster.heal();
+    await page.goto(`${origins[1]}/ui#/cluster`);
+    for (const text of ["This node was removed", `${cut.id} is not a member`, "2 of 2"]) await shows(text);
+    expect(await page.getByText("No quorum").count()).to.equal(0);
+    await cluster.restart(cut.id);
+    await page.goto(`${origins[1]}/ui#/keys`);
+    await page.reload();
+    for (const text of ["This node was removed", "No keys yet"]) await shows(text);
     expect(problems).to.deep.equal([]);
   });
 });

@@ -76,6 +76,8 @@ describe("the console's edits of keys in Chromium", function () {
 
   describe("the outcome of a save", testOutcomes);
   describe("drafts", testDrafts);
+  describe("an edit that is left", testLeftEdits);
+  describe("messages", testMessages);
   describe("names and values", testTexts);
 });
 
@@ -121,6 +123,58 @@ function testOutcomes(): void {
     await shows(region("Notices"), "Saved created");
     expect(page.url()).to.include("key=elsewhere");
     expect(await field("Value").inputValue()).to.equal("mine");
+  });
+}
+
+function testLeftEdits(): void {
+  it("marks it as unsaved, and as outdated once the key has changed", async () => {
+    await client.put("left/b", "other");
+    await edit("left/a");
+    await link("b").click();
+    await shows(region("Notices"), "Unsaved edit of left/a");
+    await shows(region("Browse"), "unsaved edit");
+    await client.put("left/a", "theirs");
+    await shows(region("Browse"), "outdated edit");
+    await link("Back to your edit").click();
+    await shows(region("Details"), "Your edit is outdated");
+    expect([await field("Value").inputValue(), await region("Notices").textContent()]).to.deep.equal(["mine", ""]);
+    await button("Cancel").click();
+    await region("Browse").getByText("outdated edit").waitFor({ state: "detached" });
+  });
+
+  it("ends if nothing was changed", async () => {
+    await edit("untouched");
+    await field("Value").fill("old");
+    await link("Coordination").click();
+    await region("Details").waitFor({ state: "detached" });
+    await client.put("untouched", "theirs");
+    await page.goBack();
+    await shows(region("Content"), "theirs");
+  });
+}
+
+function testMessages(): void {
+  it("drops an error once the text has changed", async () => {
+    await edit("fixed");
+    const request = await hold("Save");
+    const json = { code: "BAD_REQUEST", status: 409, outcome: "not-applied", detail: "a made-up reason" };
+    await request.fulfill({ status: 409, contentType: "application/problem+json", json });
+    await shows(region("Details"), "a made-up reason");
+    await field("Format").selectOption("hex");
+    await page.getByRole("alert").waitFor({ state: "detached" });
+    await field("Value").fill("0");
+    await button("Save").click();
+    await shows(page.getByRole("alert"), "Value: Hex takes two digits");
+    await field("Value").fill("00");
+    await page.getByRole("alert").waitFor({ state: "detached" });
+  });
+
+  it("says that a key was deleted", async () => {
+    await client.put("doomed", "");
+    await open("key=doomed");
+    await button("Delete").click();
+    await page.getByRole("dialog").getByRole("button", { name: "Delete" }).click();
+    await shows(region("Notices"), "The key was deleted.");
   });
 }
 

@@ -67,7 +67,7 @@ describe("the console's link of a single app", function () {
     expect(line).to.not.include((await readFile(file, "utf8")).trim());
   });
 
-  it("signs in, and leaves the address", async function () {
+  it("signs in until a sign-out, and leaves the address", async function () {
     const path = findChromium() ?? skip(this, "no Chromium is on the PATH, and CHROMIUM names none");
     const link = await linkOnTerminal(this);
     await using browser = await launchChromium(path);
@@ -84,6 +84,13 @@ describe("the console's link of a single app", function () {
       expect(page.url()).to.not.include("token");
       await page.reload();
       await keys.waitFor();
+      await page.getByRole("banner").getByText("owner").waitFor();
+      await page.getByRole("button", { name: "Sign out" }).click();
+      await page.getByLabel("Token").fill("not a token");
+      await page.keyboard.press("Enter");
+      await page.getByText("This token is invalid").waitFor();
+      await page.getByLabel("Token").fill("");
+      await page.getByText("This token is invalid").waitFor({ state: "detached" });
       expect(problems).to.eql([]);
     }
   });

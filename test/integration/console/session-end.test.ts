@@ -97,6 +97,19 @@ function testSignOut(): void {
     await button("Sign in").waitFor();
   });
 
+  it("copies an edit as a save would store it", async () => {
+    await edit("lines");
+    const copied = (): Promise<string> => page.evaluate("navigator.clipboard.readText()");
+    await field("Format").selectOption("crlf");
+    await field("Value").fill("a\nb");
+    for (const key of ["ControlOrMeta+A", "ControlOrMeta+C"]) await page.keyboard.press(key);
+    expect(await copied()).to.equal("a\r\nb");
+    await field("Value").fill("c\nd\n");
+    await button("Sign out").click();
+    await button("Copy", dialog()).click();
+    expect(await copied()).to.equal("c\r\nd\r\n");
+  });
+
   for (const [key, outcome] of [
     ["stored", "Saved stored"],
     ["raced", "Conflict at raced"],

@@ -1,33 +1,26 @@
 /**
  * @module
- * The dialogs of a section, and the result of its last change.
+ * The dialogs of a section.
  */
 
 import type { ComponentChildren, VNode } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { Confirm, CopyButton, KeyText, Notice, showNotice } from "../../ui/index.ts";
+import { type FieldLabels, withLabels } from "./model/field-labels.ts";
 
 export interface AdminChanges {
-  /** The open dialog and the last result, for the section to render. */
-  readonly view: VNode;
+  /** The open dialog, for the section to render. */
+  readonly view: VNode | null;
   readonly hasDialog: boolean;
   /** Null closes the dialog. */
   readonly open: (dialog: VNode | null) => void;
-  readonly report: (result: string | undefined) => void;
   /** Loads the section's data again. */
   readonly refresh: () => void;
 }
 
 export function useChanges(refresh: () => void): AdminChanges {
   const [dialog, open] = useState<VNode | null>(null);
-  const [result, report] = useState<string | undefined>(undefined);
-  const view = (
-    <>
-      {dialog}
-      {result !== undefined && <Notice tone="good" title={result} />}
-    </>
-  );
-  return { view, hasDialog: dialog !== null, open, report, refresh };
+  return { view: dialog, hasDialog: dialog !== null, open, refresh };
 }
 
 interface ChangeProps {
@@ -36,6 +29,9 @@ interface ChangeProps {
   readonly action: string;
   readonly danger?: boolean;
   readonly disabled?: boolean;
+  readonly labels?: FieldLabels;
+  readonly advice?: string;
+  readonly lastingError?: unknown;
   /** Resolves with a sentence that describes the result. */
   readonly run: () => Promise<string>;
   readonly children: ComponentChildren;
@@ -44,7 +40,7 @@ interface ChangeProps {
 let lastFormId = 0;
 
 /** Asks first, then makes the change. If the dialog ends with its view or its token, a notice keeps what was typed. */
-export function ChangeButton({ changes, run, children, ...props }: ChangeProps): VNode {
+export function ChangeButton({ changes, run, labels = {}, children, ...props }: ChangeProps): VNode {
   const editedForm = useRef<HTMLElement>(undefined);
   const noticeId = useState(() => `form ${++lastFormId}`)[0];
   useLayoutEffect(
@@ -55,8 +51,9 @@ export function ChangeButton({ changes, run, children, ...props }: ChangeProps):
     [],
   );
   const confirm = async (): Promise<string> => {
-    changes.report(undefined);
-    const result = await run().finally(changes.refresh);
+    const result = await run()
+      .catch((error: unknown) => Promise.reject(withLabels(error, labels)))
+      .finally(changes.refresh);
     editedForm.current = undefined;
     showNotice(noticeId, undefined);
     return result;
@@ -69,7 +66,7 @@ export function ChangeButton({ changes, run, children, ...props }: ChangeProps):
     editedForm.current = currentTarget;
   };
   return (
-    <Confirm {...props} onConfirm={confirm} onDone={changes.report} onClose={close}>
+    <Confirm {...props} onConfirm={confirm} onClose={close}>
       <div class="stack" onInput={onInput}>
         {children}
       </div>

@@ -6,7 +6,7 @@
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { useSession } from "../../api/index.ts";
-import { Checkbox, Field, KeyText, Select, visibleText } from "../../ui/index.ts";
+import { Checkbox, Facts, Field, KeyText, Select, visibleText } from "../../ui/index.ts";
 import { type AdminChanges, ChangeButton } from "./change.tsx";
 import {
   formOf,
@@ -16,7 +16,7 @@ import {
   settingsOf,
   showsOptions,
 } from "./model/group-form.ts";
-import { cacheGroupPath, emptyGroup, GroupConflict, saveGroup, storedSettings } from "./model/group-writes.ts";
+import { cacheGroupPath, emptyGroup, GroupConflict, saveGroup } from "./model/group-writes.ts";
 import { encodePathSegment } from "./model/paths.ts";
 
 export interface GroupProps {
@@ -38,6 +38,15 @@ const scopes = [
   ["key", "One key"],
   ["all", "All keys"],
 ] as const;
+
+const labels = {
+  "a group's name": "Name",
+  bytesMax: "Memory limit per node",
+  url: "URL",
+  ttl: "Time to live",
+  staleWhileRevalidate: "Stale while revalidate",
+  timeout: "Load timeout",
+};
 
 /** Without a group, it creates one. */
 export function EditGroup({
@@ -70,7 +79,15 @@ export function EditGroup({
   const disabled = name === "" || (conflict !== undefined && !overwrites);
   const title = isNew ? "Create a cache group" : `Edit the group ${visibleText(name)}`;
   return (
-    <ChangeButton changes={changes} title={title} action={isNew ? "Create" : "Save"} disabled={disabled} run={run}>
+    <ChangeButton
+      changes={changes}
+      title={title}
+      action={isNew ? "Create" : "Save"}
+      disabled={disabled}
+      labels={labels}
+      lastingError={conflict}
+      run={run}
+    >
       {isNew ? (
         <Field label="Name" value={form.name} onInput={(text) => set({ name: text })} required />
       ) : (
@@ -85,9 +102,7 @@ export function EditGroup({
       {conflict?.stored !== undefined && (
         <section aria-label="Stored settings">
           <h3>Stored settings</h3>
-          <pre>
-            <KeyText value={JSON.stringify(storedSettings(conflict.stored), null, 2)} multiline />
-          </pre>
+          <Facts facts={factsOf(formOf(conflict.stored))} />
         </section>
       )}
       {conflict !== undefined && (
@@ -99,6 +114,20 @@ export function EditGroup({
       )}
     </ChangeButton>
   );
+}
+
+/** The fields that are filled in or checked. */
+function factsOf(form: GroupForm): [string, VNode][] {
+  const facts = [
+    form.kind === "store" ? ["Prefix", form.prefix || "All keys"] : [labels.url, form.url],
+    [labels.bytesMax, form.size],
+    [labels.ttl, form.ttl],
+    [labels.staleWhileRevalidate, form.staleWhileRevalidate],
+    [labels.timeout, form.timeout],
+    ["Follow Cache-Control", form.followCacheControl && "Yes"],
+    ["Pass on Content-Type", form.passContentType && "Yes"],
+  ] as const;
+  return facts.flatMap(([label, text]) => (text ? [[label, <KeyText key={label} value={text} />]] : []));
 }
 
 function SourceField({ form, set }: FieldsProps): VNode {

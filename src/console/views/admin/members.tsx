@@ -149,6 +149,8 @@ function Actions({ isLast, ...props }: MemberProps & { readonly isLast: boolean 
   );
 }
 
+const labels = { id: "Id", httpAddr: "HTTP address", raftAddr: "Raft address" };
+
 function Add({ changes }: { readonly changes: AdminChanges }): VNode {
   const { api } = useSession();
   const [id, setId] = useState("");
@@ -158,14 +160,14 @@ function Add({ changes }: { readonly changes: AdminChanges }): VNode {
   const run = async (): Promise<string> => {
     const body = { id: id.trim(), httpAddr: httpAddr.trim(), raftAddr: raftAddr.trim(), role };
     await api.json("POST", "/cluster/members", { body, timeoutMs });
-    return `${body.id} is a ${role}.`;
+    return `${body.id} was added as a ${role}.`;
   };
   const roles = [
     ["voter", "Voter"],
     ["learner", "Learner"],
   ] as const;
   return (
-    <ChangeButton changes={changes} title="Add a member" action="Add" run={run}>
+    <ChangeButton changes={changes} title="Add a member" action="Add" labels={labels} run={run}>
       <p class="muted">
         A node that starts with <code>--join</code> adds itself. A new voter stays a learner until it is reached and has
         caught up.
@@ -198,7 +200,7 @@ function Promote({ changes, member }: MemberProps): VNode {
   const { api } = useSession();
   const run = async (): Promise<string> => {
     await api.json("POST", `/cluster/members/${encodePathSegment(id)}/promote`, { timeoutMs });
-    return `${id} is a voter.`;
+    return `${id} became a voter.`;
   };
   return (
     <ChangeButton changes={changes} title={`Promote ${id}?`} action="Promote" run={run}>

@@ -5,7 +5,6 @@
 
 import type { VNode } from "preact";
 import { useRef, useState } from "preact/hooks";
-import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import { useSession } from "../../api/index.ts";
 import { Button, Checkbox, Dialog, Field, Notice, visibleText } from "../../ui/index.ts";
 import { type AdminChanges, ChangeButton } from "./change.tsx";
@@ -30,6 +29,9 @@ interface CreateProps {
   readonly onCreated: (created: NewToken) => boolean;
 }
 
+const labels = { "a token's name": "Name", read: "Read prefixes", write: "Write prefixes", ttl: "Expires after" };
+const lostSecretAdvice = "If the token appears in the list, its secret is lost: revoke it, and create it again.";
+
 export function CreateToken({ changes, onCreated }: CreateProps): VNode {
   const { api } = useSession();
   const [form, setForm] = useState(emptyTokenForm);
@@ -37,12 +39,20 @@ export function CreateToken({ changes, onCreated }: CreateProps): VNode {
   const body = tokenBodyOf(form);
   const nameError = isDotSegment(body.name) ? "A browser could not revoke a token with this name." : undefined;
   const run = async (): Promise<string> => {
-    const isShown = onCreated(await api.json<NewToken>("POST", "/token", { body }).catch(explainLostSecret));
+    const isShown = onCreated(await api.json<NewToken>("POST", "/token", { body }));
     const text = `The token ${visibleText(body.name)} was created.`;
     return isShown ? text : `${text} You left before its secret was shown: revoke it, and create it again.`;
   };
   return (
-    <ChangeButton changes={changes} title="Create a token" action="Create" disabled={nameError !== undefined} run={run}>
+    <ChangeButton
+      changes={changes}
+      title="Create a token"
+      action="Create"
+      labels={labels}
+      advice={lostSecretAdvice}
+      disabled={nameError !== undefined}
+      run={run}
+    >
       <Field label="Name" value={form.name} onInput={(name) => set({ name })} error={nameError} required />
       <Checkbox label="Admin: everything" checked={form.admin} onChange={(admin) => set({ admin })} />
       {!form.admin && (
@@ -65,12 +75,6 @@ export function CreateToken({ changes, onCreated }: CreateProps): VNode {
       />
     </ChangeButton>
   );
-}
-
-function explainLostSecret(error: unknown): never {
-  if (!(error instanceof BalsaError) || error.outcome !== "unknown") throw error;
-  const advice = "If the token appears in the list, its secret is lost: revoke it, and create it again.";
-  throw new BalsaError(error.code, `${error.message}. ${advice}`, error.outcome);
 }
 
 interface PrefixesProps {

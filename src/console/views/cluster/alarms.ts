@@ -76,8 +76,13 @@ function unreachableTitle(id: string): string {
 /** A leader reports a voter only after some seconds, and never a learner or a closed HTTP port. */
 function unreachableAlarms(state: ClusterState): ShownAlarm[] {
   if (healthOf(state) === "no-quorum") return [];
-  return state.nodes.flatMap(({ id, httpAddr, role, link }): ShownAlarm[] => {
-    const alarm = (detail: string): ShownAlarm[] => [{ text: unreachableTitle(id), tone: "warn", detail }];
+  const { voters, needed, missing } = quorumOf(state);
+  return state.nodes.flatMap(({ id, httpAddr, role, link, isVoter }): ShownAlarm[] => {
+    const isLastLoss = isVoter && link === "cut" && voters - missing.length === needed;
+    const risk = isLastLoss ? " One more failure stops the cluster." : "";
+    const alarm = (detail: string): ShownAlarm[] => [
+      { text: unreachableTitle(id), tone: "warn", detail: detail + risk },
+    ];
     if (role === "stopped") return alarm(`Nothing listens on ${httpAddr}. Start it, or check that address.`);
     if (role === "silent") return alarm(`It does not respond at ${httpAddr}. Check its process and its network.`);
     if (link !== "cut" || id === state.selfId || role === "repairing") return [];

@@ -89,15 +89,19 @@ export const logCells = 20;
 const startMs = 5_000;
 
 export function nextState(previous: ClusterState | undefined, report: ClusterReport, atMs: number): ClusterState {
-  const members = report.members.map((member) => {
-    const before = previous?.nodes.find(({ id }) => id === member.id);
-    return { member, before, known: member.status ?? before?.known };
-  });
-  const highest = (field: "term" | "commitIndex" | "revision"): number =>
-    Math.max(0, ...members.map(({ known }) => known?.[field] ?? 0));
   const statusOf = (id: string | null): StatusBody | undefined => report.members.find((it) => it.id === id)?.status;
   const leaderId = leaderOf(report.members);
   const leader = leaderId === null ? undefined : { id: leaderId, status: statusOf(leaderId) };
+  // A node that has missed its removal still lists itself.
+  const isRemoved = leader?.status?.members.every(({ id }) => id !== report.id) === true;
+  const members = report.members
+    .filter(({ id }) => !isRemoved || id !== report.id)
+    .map((member) => {
+      const before = previous?.nodes.find(({ id }) => id === member.id);
+      return { member, before, known: member.status ?? before?.known };
+    });
+  const highest = (field: "term" | "commitIndex" | "revision"): number =>
+    Math.max(0, ...members.map(({ known }) => known?.[field] ?? 0));
   const commitIndex = highest("commitIndex");
   const nodes = members.map(({ member, before, known }): ShownNode => {
     const isVoter = !isLearner(leader?.status ?? statusOf(report.id), member.id);
@@ -181,14 +185,14 @@ export type Health = "healthy" | "degraded" | "electing" | "no-quorum";
 export interface Quorum {
   readonly voters: number;
   readonly needed: number;
-  /** The voters that are stopped, do not respond, or wait for a resync. */
+  /** The voters that are stopped, do not respond, are cut off from the leader, or wait for a resync. */
   readonly missing: readonly string[];
 }
 
 export function quorumOf({ nodes }: ClusterState): Quorum {
   const voters = nodes.filter(({ isVoter }) => isVoter);
-  const missing = voters.filter(({ role, link }) =>
-    role === "failed" ? link === "cut" : role === "stopped" || role === "silent" || role === "repairing",
+  const missing = voters.filter(
+    ({ role, link }) => link === "cut" || role === "stopped" || role === "silent" || role === "repairing",
   );
   return { voters: voters.length, needed: Math.floor(voters.length / 2) + 1, missing: missing.map(({ id }) => id) };
 }

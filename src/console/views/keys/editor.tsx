@@ -6,15 +6,15 @@
 import type { ComponentChildren, RefObject, VNode } from "preact";
 import { useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 import type { KeyHead } from "../../../client/api/item.ts";
-import { parentFolderOf } from "../../../client/inspect/key-bytes.ts";
+import { isSame, parentFolderOf } from "../../../client/inspect/key-bytes.ts";
 import { mayRead, mayWrite, useSession } from "../../api/index.ts";
 import { Button, Checkbox, Field, KeyText, Notice, navigate, ProblemNotice, Select } from "../../ui/index.ts";
 import { DiffView } from "./diff-view.tsx";
-import { conflictOf, type Edit, type EditHandle, useEdit } from "./edits.tsx";
-import { type Draft, draftAs, type Format, lineDraftOf, type Parsed, parseDraft } from "./model/draft.ts";
+import { conflictOf, type Edit, type EditHandle, replacedOf, useEdit } from "./edits.tsx";
+import { type Draft, draftAs, type Format, lineDraftOf, type Parsed, parseDraft, storedTextOf } from "./model/draft.ts";
 import { type KeysRoute, keysHref } from "./model/keys-route.ts";
 import { holdsJson, isJson } from "./model/value-text.ts";
-import type { WriteConflict } from "./model/writes.ts";
+import { isOutdated, type WriteConflict } from "./model/writes.ts";
 import { Panel } from "./panel.tsx";
 import { SavingNotice } from "./save-notices.tsx";
 import { ValueView } from "./value-view.tsx";
@@ -22,6 +22,8 @@ import { ValueView } from "./value-view.tsx";
 interface EditorProps {
   readonly name: Parsed;
   readonly edit: Edit;
+  /** The key as it is now; undefined until it has loaded, and for a new key. */
+  readonly current?: { readonly item: KeyHead | undefined } | undefined;
   /** Called with undefined when the user cancels. */
   readonly onEdit: (edit: Edit | undefined) => void;
   readonly onSave: EditHandle["save"];
@@ -66,7 +68,7 @@ export function NewKey({ route }: { readonly route: KeysRoute }): VNode {
   const onEdit = (next: Edit | undefined): void => (next ? setEdit(next) : close({ ...route, isNew: false }));
   return (
     <Panel title="New key">
-      {unreadable !== undefined && (
+      {unreadable !== undefined && edit === blank && (
         <Notice tone="good" title="The key was created">
           Your token may not read <KeyText value={unreadable} max={120} />.
         </Notice>
@@ -86,18 +88,17 @@ export function NewKey({ route }: { readonly route: KeysRoute }): VNode {
   );
 }
 
-export function Editor({ name, edit, onEdit, onSave, children }: EditorProps): VNode {
-  const [invalid, setInvalid] = useState<Error>();
+export function Editor({ name, edit, current, onEdit, onSave, children }: EditorProps): VNode {
+  const [invalid, setInvalid] = useState<{ edit: Edit; error: Error }>();
   const isBusy = edit.save?.isRunning === true;
   const conflict = "bytes" in name ? conflictOf(edit, name.bytes) : undefined;
   const form = useFocusedForm();
   const save = (base: KeyHead | undefined): void => {
-    if ("problem" in name) return setInvalid(new Error(name.problem));
-    if ("problem" in parsed) return setInvalid(new Error(parsed.problem));
-    setInvalid(undefined);
+    if ("problem" in name) return setInvalid({ edit, error: new Error(`Key: ${name.problem}`) });
+    if ("problem" in parsed) return setInvalid({ edit, error: new Error(`Value: ${parsed.problem}`) });
     onSave(edit, { key: name.bytes, value: parsed.bytes, base });
   };
-  const replaced = conflict === undefined ? edit.base : conflict.stored;
+  const replaced = "bytes" in name ? replacedOf(edit, name.bytes) : edit.base;
   const parsed = useMemo(() => parseDraft(edit.draft), [edit.draft]);
   const typed = "bytes" in parsed ? parsed.bytes : undefined;
   const wasJson = useMemo(() => replaced !== undefined && holdsJson(replaced.value), [replaced]);
@@ -109,6 +110,7 @@ export function Editor({ name, edit, onEdit, onSave, children }: EditorProps): V
   return (
     <form ref={form} class="stack" onSubmit={onSubmit} onKeyDown={moveToValue}>
       {children}
+      {current !== undefined && !isBusy && <OutdatedNotice base={replaced} current={current.item} />}
       {edit.restored !== undefined && (
         <Notice title={`Restoring the value of revision ${edit.restored.modRevision}`}>
           Nothing is written until you save. {restoredLifetimeOf(edit.restored, replaced)}
@@ -125,17 +127,17 @@ export function Editor({ name, edit, onEdit, onSave, children }: EditorProps): V
           The stored value is JSON, so programs that parse it may fail.
         </Notice>
       )}
-      {conflict !== undefined && <ConflictNotice conflict={conflict} base={edit.base} />}
+      {conflict !== undefined && <ConflictNotice conflict={conflict} base={edit.base} typed={typed} />}
       {(conflict ?? edit.restored) && replaced && typed && (
         <DiffView before={replaced.value} after={typed} label="What saving changes" />
       )}
       {conflict?.stored !== undefined && (
         <div class="value-view">
-          <h3>Stored now</h3>
+          <h3>Stored at revision {conflict.stored.modRevision}</h3>
           <ValueView item={conflict.stored} label="Stored content" />
         </div>
       )}
-      <ProblemNotice error={invalid ?? edit.save?.error} isWrite />
+      <ProblemNotice error={invalid?.edit === edit ? invalid.error : edit.save?.error} isWrite />
       <div class="row end">
         <span class="muted small-text grow">{lifetimeNoteOf(replaced)}</span>
         <Button disabled={isBusy} onClick={() => onEdit(undefined)}>
@@ -210,7 +212,7 @@ function ValueField({ draft, isReadOnly, checksJson, onChange }: ValueFieldProps
     else setRejected({ draft, problem: "That format would change bytes or line ends of this value." });
   };
   return (
-    <div class="value-field">
+    <div class="value-field" onCopy={(event) => copyLineEnds(event, draft)}>
       <Field
         label="Value"
         mono
@@ -226,21 +228,48 @@ function ValueField({ draft, isReadOnly, checksJson, onChange }: ValueFieldProps
   );
 }
 
-function ConflictNotice({
-  conflict,
-  base,
-}: {
+/** A text area would copy its selection with LF. */
+export function copyLineEnds(event: ClipboardEvent, { format }: Draft): void {
+  const { target } = event;
+  if (format !== "crlf" || !(target instanceof HTMLTextAreaElement)) return;
+  const text = target.value.slice(target.selectionStart, target.selectionEnd);
+  if (text === "") return;
+  event.preventDefault();
+  event.clipboardData?.setData("text/plain", storedTextOf({ format, text }));
+}
+
+function OutdatedNotice({ base, current }: Readonly<Record<"base" | "current", KeyHead | undefined>>): VNode | null {
+  if (!isOutdated(base, current)) return null;
+  return (
+    <Notice tone="warn" title="Your edit is outdated">
+      {base !== undefined && `It is based on revision ${base.modRevision}. `}
+      The key {current === undefined ? "was deleted" : `has changed at revision ${current.modRevision}`}, so saving asks
+      first.
+    </Notice>
+  );
+}
+
+interface ConflictProps {
   readonly conflict: WriteConflict;
   readonly base: KeyHead | undefined;
-}): VNode {
-  const { stored, isEqual } = conflict;
+  /** Undefined while the draft is invalid. */
+  readonly typed: Uint8Array | undefined;
+}
+
+function ConflictNotice({ conflict, base, typed }: ConflictProps): VNode {
+  const { stored } = conflict;
+  const isEqual = stored !== undefined && typed !== undefined && isSame(stored.value, typed);
   const element = useRef<HTMLDivElement>(null);
   useLayoutEffect(() => element.current?.focus(), [conflict]);
   const what = stored === undefined ? "was deleted" : base === undefined ? "exists already" : "has changed";
   return (
     <div ref={element} class="conflict" tabIndex={-1}>
       <Notice tone="warn" title={`Conflict: the key ${what}`}>
-        {isEqual ? "It has the same value as yours. " : "Nothing was saved, and your text is kept above. "}
+        {isEqual
+          ? "It has the same value as yours. "
+          : conflict.isEqual
+            ? ""
+            : "Nothing was saved, and your text is kept above. "}
         {stored === undefined
           ? "Saving creates the key again, without a lease or expiry."
           : `Saving replaces the value of revision ${stored.modRevision}, shown below.`}

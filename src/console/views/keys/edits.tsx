@@ -7,13 +7,14 @@
 import { useEffect, useLayoutEffect, useState } from "preact/hooks";
 import type { Item } from "../../../client/api/item.ts";
 import { isSame } from "../../../client/inspect/key-bytes.ts";
+import { isOutcomeUnknown } from "../../api/api.ts";
 import { type ConsoleSession, mayRead, mayWrite, type SignedInUser, useSession } from "../../api/index.ts";
 import { Notice, plural, showNotice } from "../../ui/index.ts";
 import { type Draft, parseDraft } from "./model/draft.ts";
 import { formatHex } from "./model/value-text.ts";
 import { type KeyEdit, type Save, saveOrCompare } from "./model/writes.ts";
 import { publishWrite } from "./own-writes.ts";
-import { SavedNotice, SavingNotice, UnsavedNotice } from "./save-notices.tsx";
+import { PendingNotice, SavedNotice, SavingNotice, UnsavedNotice } from "./save-notices.tsx";
 
 export interface Edit {
   /** The key as the user saw it; undefined if it did not exist. */
@@ -61,10 +62,18 @@ class Edits {
     this.updateNotice(id);
   }
 
-  /** A save that has not succeeded is shown by its editor, or else by a notice. */
+  /** An edit is shown by its editor, or else by a notice. */
   updateNotice(id: string): void {
-    const save = this.views.has(id) ? undefined : this.byId.get(id)?.save;
-    showNotice(`edit ${id}`, save && <UnsavedNotice save={save} isNew={id === newKeyId} hasEdit />);
+    const edit = this.views.has(id) ? undefined : this.byId.get(id);
+    const failed = edit?.save && <UnsavedNotice save={edit.save} isNew={id === newKeyId} hasEdit />;
+    showNotice(`edit ${id}`, failed ?? (edit && <PendingNotice name={(edit.base ?? edit.restored)?.key} />));
+  }
+
+  /** An edit without a change ends with its editor, so that a return shows the key as it is then. */
+  leave(id: string): void {
+    this.views.delete(id);
+    const edit = this.byId.get(id);
+    this.set(id, edit && isUnsaved(edit) ? edit : undefined);
   }
 
   /** A save in flight goes on, and a notice shows its outcome. */
@@ -106,6 +115,19 @@ export function conflictOf({ save }: Edit, key: Uint8Array): Save["conflict"] {
   return save !== undefined && isSame(save.key, key) ? save.conflict : undefined;
 }
 
+/** A rejection was about the text that was sent. A conflict or an unknown outcome still matters after a change. */
+function withoutRejection(edit: Edit): Edit {
+  const { save, ...rest } = edit;
+  if (save?.error === undefined || isOutcomeUnknown(save.error)) return edit;
+  return save.conflict === undefined ? rest : { ...rest, save: { ...save, error: undefined } };
+}
+
+/** The key as the user last saw it, which a save replaces. */
+export function replacedOf(edit: Edit, key: Uint8Array): Item | undefined {
+  const conflict = conflictOf(edit, key);
+  return conflict === undefined ? edit.base : conflict.stored;
+}
+
 /** The edit of a key, or of a new key if that is undefined. `onSaved` is called only while the component is mounted. */
 export function useEdit(key: Uint8Array | undefined, onSaved: View["onSaved"]): EditHandle {
   const session = useSession();
@@ -115,14 +137,11 @@ export function useEdit(key: Uint8Array | undefined, onSaved: View["onSaved"]): 
   useLayoutEffect(() => void edits.views.set(id, { render, onSaved }));
   useLayoutEffect(() => {
     edits.updateNotice(id);
-    return () => {
-      edits.views.delete(id);
-      edits.updateNotice(id);
-    };
+    return () => edits.leave(id);
   }, [id]);
   return {
     edit: edits.byId.get(id),
-    setEdit: (edit) => (edits.isSaving(id) ? render() : edits.set(id, edit)),
+    setEdit: (edit) => (edits.isSaving(id) ? render() : edits.set(id, edit && withoutRejection(edit))),
     save: (edit, write) => {
       const saving = edits.save(session, id, edit, write).finally(() => edits.savesInFlight.delete(saving));
       edits.savesInFlight.add(saving);

@@ -9,6 +9,7 @@
  */
 
 import type { VNode } from "preact";
+import { isLeaderless } from "../../api/connection.ts";
 import { mayRead, useConnection, useSession } from "../../api/index.ts";
 import { Button, Empty, navigate, useRoute, ViewPage } from "../../ui/index.ts";
 import { LiveChanges } from "./changes.tsx";
@@ -24,7 +25,7 @@ export function KeysView(): VNode {
   const { identity } = useSession();
   const route = parseKeysRoute(useRoute().params, identity);
   const live = useLive(route);
-  const isStale = useConnection().state === "no-quorum";
+  const isStale = isLeaderless(useConnection());
   const { key, isNew } = route;
   const isReadable = mayRead(identity, route.prefix);
   const hasPanel = isNew || key !== undefined;

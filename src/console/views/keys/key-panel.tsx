@@ -61,7 +61,7 @@ function ReadableKey({ name, route, live }: KeyPanelProps): VNode {
   const mayEdit = edit === undefined && polled.data !== undefined && mayWrite(identity, name);
   const restore = (restored: Item, base: Item | undefined): void =>
     setEdit({ base, restored, draft: draftOf(restored.value) });
-  const remove = async (head: Item): Promise<void> => {
+  const remove = async (head: Item): Promise<string> => {
     let keysAdded = 0;
     try {
       await deleteUnchangedKey(client, head);
@@ -70,6 +70,7 @@ function ReadableKey({ name, route, live }: KeyPanelProps): VNode {
       publishWrite({ key: name, keysAdded });
     }
     if (isMounted()) navigate(keysHref({ ...route, key: undefined }));
+    return "The key was deleted.";
   };
   const actions = mayEdit && item !== undefined && (
     <>
@@ -79,8 +80,7 @@ function ReadableKey({ name, route, live }: KeyPanelProps): VNode {
       </Button>
     </>
   );
-  const wasDeleted = (history.polled.data?.rows.length ?? 0) > 0;
-  const missing = <Empty title={wasDeleted ? "This key was deleted" : "This key does not exist"} />;
+  const missing = <Empty title={history.polled.data?.rows[0] ? "This key was deleted" : "This key does not exist"} />;
   return (
     <>
       <Panel title={<KeyText value={name} />} actions={actions} focusOn={edit === undefined}>
@@ -92,7 +92,7 @@ function ReadableKey({ name, route, live }: KeyPanelProps): VNode {
             </>
           )}
         </WhenLoaded>
-        {edit !== undefined && <Editor name={{ bytes: name }} edit={edit} onEdit={setEdit} onSave={save} />}
+        {edit && <Editor name={{ bytes: name }} current={polled.data} edit={edit} onEdit={setEdit} onSave={save} />}
       </Panel>
       <HistoryCard {...history} current={item} onRestore={mayEdit ? restore : undefined} />
       {deleting !== undefined && (

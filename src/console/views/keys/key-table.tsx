@@ -6,9 +6,11 @@
 import type { VNode } from "preact";
 import { isSame, parentFolderOf } from "../../../client/inspect/key-bytes.ts";
 import { Badge, type Column, KeyText, Table } from "../../ui/index.ts";
+import { type Edit, replacedOf, useUnsavedEdits } from "./edits.tsx";
 import type { KeyRow } from "./model/browse.ts";
 import { type KeysRoute, keysHref } from "./model/keys-route.ts";
 import { formatHex } from "./model/value-text.ts";
+import { isOutdated } from "./model/writes.ts";
 import { ValueExcerpt, ValuePreview } from "./value-view.tsx";
 
 interface TableProps {
@@ -26,9 +28,10 @@ const icons = {
 
 export function KeyTable({ route, rows, showsValues }: TableProps): VNode {
   const { key } = route;
+  const edits = new Map(useUnsavedEdits());
   const nameCell = (row: KeyRow): VNode => (
     <>
-      <RowLink row={row} route={route} />
+      <RowLink row={row} route={route} edit={edits.get(formatHex(row.name))} />
       {showsValues && (row.excerpt ? <ValueExcerpt {...row.excerpt} /> : <ValuePreview value={row.start} />)}
     </>
   );
@@ -48,7 +51,14 @@ export function KeyTable({ route, rows, showsValues }: TableProps): VNode {
   );
 }
 
-export function RowLink({ row, route }: { readonly row: KeyRow; readonly route: KeysRoute }): VNode {
+interface RowProps {
+  readonly row: KeyRow;
+  readonly route: KeysRoute;
+  /** The unsaved edit of the key with this name. */
+  readonly edit?: Edit | undefined;
+}
+
+export function RowLink({ row, route, edit }: RowProps): VNode {
   const target =
     row.kind === "key" ? { ...route, key: row.name, isNew: false } : { prefix: row.name, isFlat: route.isFlat };
   return (
@@ -61,6 +71,13 @@ export function RowLink({ row, route }: { readonly row: KeyRow; readonly route: 
       </a>
       {row.kind === "key" && row.head.lease !== null && <Badge tone="info">leased</Badge>}
       {row.kind === "key" && row.head.expires !== undefined && <Badge tone="info">expires</Badge>}
+      {row.kind === "key" && edit !== undefined && (
+        <Badge tone="warn">
+          {edit.save?.isRunning !== true && isOutdated(replacedOf(edit, row.name), row.head)
+            ? "outdated edit"
+            : "unsaved edit"}
+        </Badge>
+      )}
     </div>
   );
 }

@@ -6,6 +6,7 @@
 import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 import type { Change } from "../../../client/api/change.ts";
 import { isSame } from "../../../client/inspect/key-bytes.ts";
+import { isLeaderless } from "../../api/connection.ts";
 import { mayRead, type Polled, useConnection, usePoll, useSession, useWatch } from "../../api/index.ts";
 import type { ScanOptions } from "./model/browse.ts";
 import { ChangeLog, type LoggedChange } from "./model/change-log.ts";
@@ -65,7 +66,7 @@ export function useLive({ prefix, key }: KeysRoute): Live {
 /** Without a quorum, reads use this node's own state, except with a token: the node may have missed its revocation. */
 export function useReadLevel(): ScanOptions["level"] {
   const isAnonymous = useSession().identity.name === null;
-  const isCutOff = useConnection().state === "no-quorum";
+  const isCutOff = isLeaderless(useConnection());
   return isCutOff && isAnonymous ? "stale" : "linearizable";
 }
 

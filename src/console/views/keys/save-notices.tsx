@@ -1,6 +1,6 @@
 /**
  * @module
- * The notices about a save that appear in every view. Each names its key.
+ * The notices about an edit or its save that appear in every view. Each names its key.
  */
 
 import type { VNode } from "preact";
@@ -18,6 +18,16 @@ export function SavedNotice({ name }: { readonly name: Uint8Array }): VNode {
 
 export function SavingNotice({ name }: { readonly name: Uint8Array }): VNode {
   return <Notice title={titleOf("Saving", name)}>The request was sent, and cannot be cancelled.</Notice>;
+}
+
+/** For an edit that the user has left. `name` is undefined for a new key. */
+export function PendingNotice({ name }: { readonly name: Uint8Array | undefined }): VNode {
+  const isSignedIn = useContext(SessionContext) !== null;
+  return (
+    <Notice title={name === undefined ? "Unsaved new key" : titleOf("Unsaved edit of", name)}>
+      {isSignedIn && <a href={keysHref(name === undefined ? { isNew: true } : { key: name })}>Back to your edit</a>}
+    </Notice>
+  );
 }
 
 interface UnsavedProps {

@@ -4,7 +4,7 @@
  */
 
 import type { VNode } from "preact";
-import { useState } from "preact/hooks";
+import { useEffect, useState } from "preact/hooks";
 import type { PlaygroundAction, PlaygroundNode, PlaygroundState } from "../../../base/playground.ts";
 import { usePoll, useSession } from "../../api/index.ts";
 import {
@@ -14,6 +14,7 @@ import {
   Empty,
   Forbidden,
   ProblemNotice,
+  showSuccess,
   type Tone,
   ViewPage,
   WhenLoaded,
@@ -98,10 +99,15 @@ function NodeCard({ node, isLeader, onChange }: NodeCardProps): VNode {
   const { api } = useSession();
   const [error, setError] = useState<unknown>();
   const { id, state, status, partitioned } = node;
+  useEffect(() => setError(undefined), [state, partitioned]);
   // Actions may overlap, so that Kill works while a restart waits for the process.
   const act = (action: PlaygroundAction): void => {
     setError(undefined);
-    api.json("POST", `/playground/${id}/${action}`, { timeoutMs: actionTimeoutMs }).then(onChange, setError);
+    const onDone = (): void => {
+      showSuccess(`${actions[action].text} ${id}`);
+      onChange();
+    };
+    api.json("POST", `/playground/${id}/${action}`, { timeoutMs: actionTimeoutMs }).then(onDone, setError);
   };
   const button = (action: PlaygroundAction, disabled = false): VNode => (
     <Button

@@ -7,7 +7,7 @@
 import type { LogFields } from "../../../actors/runtime/context.ts";
 import { directoryHeaderOf } from "../../../base/http/private-node.ts";
 import type { Permissions } from "../../../kv/permission.ts";
-import { checkedKey, encodeText, Fields, invalidRequest } from "../../parse/fields.ts";
+import { encodeText, Fields, invalidRequest } from "../../parse/fields.ts";
 import { textOrBase64 } from "../../parse/item-json.ts";
 import { parseJsonObject } from "../../parse/json-text.ts";
 import { type CallerIdentity, unauthenticated } from "../../service/auth/identity.ts";
@@ -158,10 +158,11 @@ function parseToken(body: Uint8Array, keyBytesMax: number): TokenOptions {
 function parsePrefixes(fields: Fields, name: string, keyBytesMax: number): readonly Uint8Array[] {
   return fields.list(name).map((each) => {
     const what = `a prefix in ${name}`;
-    if (typeof each === "string") return checkedKey(encodeText(each, what), keyBytesMax);
-    const prefix = Fields.of(each, what, ["prefixBase64"]).bytes("prefix");
+    const prefix =
+      typeof each === "string" ? encodeText(each, what) : Fields.of(each, what, ["prefixBase64"]).bytes("prefix");
     if (prefix === undefined) throw invalidRequest(`${what} is neither a string nor {"prefixBase64"}`);
-    return checkedKey(prefix, keyBytesMax);
+    if (prefix.length <= keyBytesMax) return prefix;
+    throw invalidRequest(`${name} has a prefix of ${prefix.length} bytes, at most ${keyBytesMax} are allowed`);
   });
 }
 

@@ -119,5 +119,5 @@ function parseSize(text: string): number {
   const power = units.findIndex((each) => each.toLowerCase() === unit.toLowerCase());
   const bytes = Math.round(Number(amount) * 1024 ** power);
   if (power >= 0 && bytes >= 1 && Number.isSafeInteger(bytes)) return bytes;
-  throw new BalsaError("BAD_REQUEST", "the memory limit takes a size in B, KiB, MiB or GiB, such as 64 MiB");
+  throw new BalsaError("BAD_REQUEST", "bytesMax takes a size in B, KiB, MiB or GiB, such as 64 MiB");
 }

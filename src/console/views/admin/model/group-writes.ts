@@ -52,7 +52,7 @@ export async function emptyGroup(api: Api, name: string): Promise<void> {
   await replaceGroup(api, name, storedSettings(stored.group), stored);
 }
 
-export function storedSettings(group: ListedCacheGroup): CacheGroupBody {
+function storedSettings(group: ListedCacheGroup): CacheGroupBody {
   return settingsOf(formOf(group), group);
 }
 

@@ -6,7 +6,7 @@
 
 import { bytesOf, decodeUtf8 } from "../../../../base/bytes.ts";
 import { emoji } from "../../../ui/visible-text.ts";
-import { formatHex } from "./value-text.ts";
+import { formatHex, kindOf } from "./value-text.ts";
 
 /** `crlf` is text whose line ends are stored as CR LF. `escaped` is text with `\\`, `\r` and `\xNN`. */
 export type Format = "text" | "crlf" | "escaped" | "hex";
@@ -52,6 +52,13 @@ export function parseDraft({ format, text }: Draft): Parsed {
     case "hex":
       return parseHex(text);
   }
+}
+
+/** What a save would store, for the clipboard. A draft that is invalid or binary stays as it was typed. */
+export function storedTextOf(draft: Draft): string {
+  const parsed = parseDraft(draft);
+  const isText = "bytes" in parsed && kindOf(parsed.bytes) !== "binary";
+  return (isText ? decodeUtf8(parsed.bytes) : undefined) ?? draft.text;
 }
 
 /** Like `draftOf`, for a field of one line, which drops line ends. */

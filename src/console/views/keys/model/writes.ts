@@ -47,6 +47,11 @@ export interface Save {
   readonly error?: unknown;
 }
 
+/** Whether the key has changed since `base`. `current` may have been read before `base`, and either is undefined if absent. */
+export function isOutdated(base: KeyHead | undefined, current: KeyHead | undefined): boolean {
+  return current === undefined ? base !== undefined : current.modRevision > (base?.modRevision ?? 0);
+}
+
 /** Like `saveKey`, but returns undefined if the value was stored, and otherwise what the key holds instead. */
 export async function saveOrCompare(
   session: Writer & { readonly client: Pick<KeyClient, "listPage">; readonly identity: SignedInUser },
