@@ -29,6 +29,7 @@ export function imports(client) {
     })
     .onError((error, c) => {
       if (error.code === "BAD_REQUEST") return c.text(error.message, 400);
+      if (error.code === "PRECONDITION_FAILED") return c.text("this import was cancelled", 409);
       throw error;
     });
 }

@@ -108,8 +108,13 @@ export const printing: Readonly<Record<string, PrintingProgram>> = {
       ${example(queues, "Add an item in a transaction")}
       await webhooks.finished("refund/42");
       await deliverer.stop();
-      await ledger.clear("waiting");`,
-    prints: "tenant-7 created\ntenant-7 paid\ntenant-7 shipped\ntenant-7 refunded\n",
+      await ledger.clear("waiting");
+      ${example(queues, "Exactly once")}
+      const payment = await payments.add(5);
+      while ((await payments.get(payment)) !== undefined);
+      console.log(await client.getJson("balance"));
+      await booker.stop();`,
+    prints: "tenant-7 created\ntenant-7 paid\ntenant-7 shipped\ntenant-7 refunded\n5\n",
   },
   failedItems: {
     code: `${connect}
