@@ -148,6 +148,18 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The wait in the queue {{ $labels.queue }} keeps growing. Look for a hung job, or add workers."
+      # Fires when items have been held back for 30 minutes, and their number has not fallen. The console's "Held back
+      # by" says why. Look for a hung job or a paused group, or raise the limits. Raise `for` if groups have daily rates.
+      - alert: BalsaQueueItemsHeldBack
+        expr: |
+          max by (job, queue) (last_over_time(balsa_queue_held_back_items[3m])) > 0
+            unless max by (job, queue) (last_over_time(balsa_queue_held_back_items[3m]))
+              < max by (job, queue) (last_over_time(balsa_queue_held_back_items[3m] offset 5m))
+            unless max by (job, queue) (last_over_time(balsa_queue_paused[3m])) == 1
+        for: 30m
+        labels: { severity: warning }
+        annotations:
+          summary: "Items of the queue {{ $labels.queue }} stay held back. Look for a hung job, or raise their limits."
       # Fires when a queue has had at least one blocked line for 15 minutes. `balsa queue ls NAME --state waiting` shows
       # the failed items. Fix the cause, and run `balsa queue retry NAME ID --now` for each front.
       - alert: BalsaQueueLineBlocked
@@ -188,14 +200,15 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The schedule {{ $labels.schedule }} has missed a tick. Start its process, or look for a hung run."
-      # Fires when a run has failed, and none has succeeded in the 5 minutes since. Read the error in the console, or in
-      # the key `balsa/schedule/NAME/error`. Deleting that key ends the alert before the next run.
+      # Fires when a run has failed or lost its process, and none has succeeded in the 5 minutes since. Read the error in
+      # the console. To end the alert before the next run, delete the key `balsa/schedule/NAME/error`, and any field
+      # `unfinished` in the key `state` beside it.
       - alert: BalsaScheduleFailing
         expr: max by (job, schedule) (last_over_time(balsa_schedule_failing[3m])) == 1
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "The last run of the schedule {{ $labels.schedule }} failed. Read its error in the console."
+          summary: "The last run of the schedule {{ $labels.schedule }} failed or did not finish. Read its error in the console."
       # Fires when a repeat has lacked the item of a tick for 6 minutes. Start a process that calls `work`, or cancel
       # the blocking item, whose id starts with `repeat:`.
       - alert: BalsaQueueRepeatOverdue

@@ -80,8 +80,8 @@ export const repeatFormat: RowFormat<RepeatRow> = {
   head: ["id", "cron", "timezone", "last", "next", "value"],
   cellsOf: (repeat) => [repeat.id, ...Object.values(fieldsOfRepeat(repeat))],
   lineOf: (repeat) => [repeat.id, ...pairsOf(fieldsOfRepeat(repeat))].join(" "),
-  jsonOf: ({ id, cron = null, timezone = null, priority, lastMs, nextMs, value }) => ({
-    ...{ id, cron, timezone, priority, last: timeOf(lastMs), next: timeOf(nextMs) },
+  jsonOf: ({ id, cron = null, timezone = null, priority, addedMs, nextMs, value }) => ({
+    ...{ id, cron, timezone, priority, last: timeOf(addedMs), next: timeOf(nextMs) },
     ...(value && jsonOfValue(value.bytes)),
   }),
 };
@@ -148,11 +148,11 @@ function fieldsOfBatch(batch: BatchRow): Readonly<Record<string, string>> {
   return { ...counts, created: timeOf(batch.createdMs) ?? "-" };
 }
 
-function fieldsOfRepeat({ cron, timezone = "-", lastMs, nextMs, value }: RepeatRow): Readonly<Record<string, string>> {
+function fieldsOfRepeat({ cron, timezone = "-", addedMs, nextMs, value }: RepeatRow): Readonly<Record<string, string>> {
   return {
     cron: cron === undefined ? "invalid" : JSON.stringify(cron),
     timezone,
-    last: timeOf(lastMs) ?? "-",
+    last: timeOf(addedMs) ?? "-",
     next: timeOf(nextMs) ?? "-",
     value: cellOfValue(value),
   };

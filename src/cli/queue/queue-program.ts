@@ -148,8 +148,8 @@ repeat the call of addBatch, or use balsa queue cancel --batch. The ids are not 
       new Option("--limit <n>", "print at most this many repeats").argParser(parseLimitFlag).default(100),
     ],
     details: `
-next is the first tick that no worker has handled, so it lies in the past while no worker runs. A value above 16 KiB is
-printed only with --json.`,
+last is the last tick that added an item. next is the first tick that no worker has handled, so it lies in the past
+while no worker runs. A value above 16 KiB is printed only with --json.`,
     example: "balsa queue repeats mails\nbalsa queue repeats mails --json   (one line per repeat)",
   },
   unrepeat: {

@@ -29,6 +29,7 @@ import type { WaitingKey } from "../recipes/queue/listing/waiting-keys.ts";
 import { groupIn, orderingKeyIn } from "../recipes/queue/options/ordering-key.ts";
 import { type Orphan, type QueueCounts, stateOfOrphan } from "../recipes/queue/orphans.ts";
 import { RepeatKeys } from "../recipes/queue/repeats/records.ts";
+import { isHeldBack } from "../recipes/queue/wait-time.ts";
 import { type Holder, parseHolder } from "../support/holder.ts";
 import { afterPrefix } from "./key-bytes.ts";
 import { queueFigures } from "./queue-figures.ts";
@@ -47,6 +48,8 @@ export interface QueueSummary
   readonly isPaused: boolean;
   /** How long the item that has been due longest has waited, by the cluster's clock; 0 if none is due. */
   readonly oldestWaitMs: number;
+  /** The waiting items that their line or their group holds back. They are not due. */
+  readonly heldBack: BoundedCount;
   /** The items whose worker is alive. */
   readonly held: readonly RunningRow[];
   /** The items whose worker died in their last attempt. They have no dead key until another worker notices. */
@@ -118,6 +121,7 @@ export const doneFieldsBytes = 512;
 export async function loadQueue(reader: Reader, named: Named): Promise<QueueSummary> {
   const layout = new QueueLayout(named.prefix);
   const prefixes = [
+    layout.behind,
     layout.waiting,
     layout.dead,
     layout.done,
@@ -131,7 +135,7 @@ export async function loadQueue(reader: Reader, named: Named): Promise<QueueSumm
   const ranges = prefixes.map((prefix) => ({ prefix, limit: countMax + 1, values: withValues.includes(prefix) }));
   // A batch has up to two keys.
   const batchRange = { prefix: named.prefix + batchFolder, limit: 2 * (countMax + 1), values: false };
-  const [batchKeys = [], ...others] = await readRanges(reader, [batchRange, ...ranges]);
+  const [batchKeys = [], behind = [], ...others] = await readRanges(reader, [batchRange, ...ranges]);
   const [waiting = [], dead = [], done = [], workers = [], running = [], plans = [], paused = [], repeats = []] =
     others;
   const isCut = (keys: readonly unknown[]): boolean => keys.length > countMax;
@@ -155,6 +159,7 @@ export async function loadQueue(reader: Reader, named: Named): Promise<QueueSumm
   return {
     ...named,
     oldestWaitMs: Math.max(0, clockOf(reader.client).now() - dueTime),
+    heldBack: countHeldBack(layout, waiting, behind),
     isPaused: paused.some(({ key }) => decodeUtf8(key) === layout.paused),
     waiting: { count: counts.waiting, isCut: isCut(waiting) || isCut(plans) },
     running: { count: counts.running, isCut: isCut(running) },
@@ -180,6 +185,13 @@ export async function loadQueue(reader: Reader, named: Named): Promise<QueueSumm
 
 function namesIn(own: OwnOptions | undefined): Pick<ItemRow, "orderingKey" | "group"> {
   return { ...orderingKeyIn(own), ...groupIn(own) };
+}
+
+/** Other items may have filled `waiting`, so the keys `behind` have a list of their own. */
+function countHeldBack(layout: QueueLayout, waiting: readonly KeyHead[], behind: readonly KeyHead[]): BoundedCount {
+  const keys = new Set([...waiting, ...behind].map(({ key }) => decodeUtf8(key) ?? ""));
+  const { length } = [...keys].filter((key) => isHeldBack(layout, key));
+  return { count: Math.min(length, countMax), isCut: waiting.length > countMax };
 }
 
 /** Reads only beyond the keys that are `listed`. */

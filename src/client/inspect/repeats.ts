@@ -22,6 +22,8 @@ export interface RepeatRow extends ItemRow {
   readonly lastMs: number | undefined;
   /** The last tick that has added an item. */
   readonly addedMs: number | undefined;
+  /** Whether the item before the last one was dead. */
+  readonly followsDead: boolean;
   /** The revision at which the repeat was stored. */
   readonly revision: number;
   /** The first tick that no worker has handled. It passes while the queue has no worker. */
@@ -62,6 +64,7 @@ export async function loadRepeats(
     const times = {
       lastMs: progress?.last,
       addedMs: progress?.added,
+      followsDead: progress?.added !== undefined && progress.afterDead === progress.added,
       revision: modRevision,
       nextMs: rule && progress && nextTickOf(rule, floorOf(progress))?.getTime(),
     };

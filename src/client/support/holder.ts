@@ -21,6 +21,17 @@ export function encodeHolder({ host, pid }: Holder): string {
   return `@${encodeURIComponent(textOf(bytesOf(host.slice(0, hostLengthMax))))}:${pid}`;
 }
 
+/** The value of a lock's key. A caller that admits several holders says so before its tag. */
+export function lockValueOf(tag: string, holders: number): string {
+  return holders === 1 ? tag : `holders=${holders}${tag}`;
+}
+
+/** The `holders` of the caller that wrote a lock's key. */
+export function parseHolderLimit(value: Uint8Array | undefined): number {
+  const start = String.fromCharCode(...(value?.subarray(0, 13) ?? []));
+  return Number(/^holders=([1-9]\d{0,3})(?:@|$)/.exec(start)?.[1] ?? 1);
+}
+
 /** The holder whose tag ends a key or value. Undefined if there is none, as from a browser or from Balsa 0.3. */
 export function parseHolder(tagged: Uint8Array | undefined): Holder | undefined {
   if (tagged === undefined) return undefined;

@@ -19,11 +19,11 @@ export interface Polled<T> {
 
 /**
  * Calls `load` now, and `intervalMs` after each result; with `Infinity`, only until it succeeds. A change of `inputs`
- * discards the data and starts over.
+ * discards the data and starts over. A function for `intervalMs` gets the result, and must stay the same.
  */
 export function usePoll<T>(
   load: (signal: AbortSignal) => Promise<T>,
-  intervalMs: number,
+  intervalMs: number | ((data: T) => number),
   inputs: readonly unknown[] = [],
 ): Polled<T> {
   const subject = useMemo(() => ({}), inputs);
@@ -42,11 +42,11 @@ export function usePoll<T>(
         const data = await load(signal);
         if (signal.aborted) return;
         setResult({ subject, data });
-        repeatAfter(intervalMs);
+        repeatAfter(typeof intervalMs === "number" ? intervalMs : intervalMs(data));
       } catch (error) {
         if (signal.aborted) return;
         setResult((last) => ({ subject, data: last.subject === subject ? last.data : undefined, error }));
-        repeatAfter(Math.min(intervalMs, retryMs));
+        repeatAfter(typeof intervalMs === "number" ? Math.min(intervalMs, retryMs) : retryMs);
       }
     };
     if (isVisible || result.subject !== subject) void poll();

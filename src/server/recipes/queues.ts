@@ -5,13 +5,14 @@
  */
 
 import { decodeUtf8, textOf } from "../../base/bytes.ts";
-import { batchFolder, deadFolder, leadFolder, waitingFolder } from "../../base/queue-format.ts";
+import { batchFolder, deadFolder, endOfFolder, leadFolder, waitingFolder } from "../../base/queue-format.ts";
 import { folderBelow } from "../../client/inspect/key-bytes.ts";
 import { queueFigures } from "../../client/inspect/queue-figures.ts";
 import type { Named } from "../../client/inspect/scan.ts";
 import { QueueLayout } from "../../client/recipes/queue/layout.ts";
 import type { QueueCounts } from "../../client/recipes/queue/orphans.ts";
 import { itemIdOf, parseRepeatProgress, parseRule, RepeatKeys } from "../../client/recipes/queue/repeats/records.ts";
+import { isHeldBack } from "../../client/recipes/queue/wait-time.ts";
 import { floorOf } from "../../client/recipes/schedule/record.ts";
 import { storedTickAfter } from "../../client/recipes/schedule/ticks.ts";
 import { kindPrefixOf } from "../../client/tasks/options.ts";
@@ -24,7 +25,7 @@ import { type PacedReader, rangeBelow } from "./paced-reader.ts";
 
 const countedFolders = { waiting: waitingFolder, dead: deadFolder, leads: leadFolder, batches: batchFolder };
 const countedStates = ["waiting", "dead", "leads", "batches"] as const;
-type KeyCounts = Record<(typeof countedStates)[number], number>;
+type KeyCounts = Record<(typeof countedStates)[number] | "heldBack", number>;
 
 export interface QueueReading extends Named {
   readonly layout: QueueLayout;
@@ -94,6 +95,7 @@ async function readQueue(reader: PacedReader, named: Named, changes: QueueChange
     dead: await reader.count(layout.dead),
     leads: await reader.count(layout.leads),
     batches: await reader.count(named.prefix + batchFolder),
+    heldBack: await countHeldBack(reader, layout),
   };
   const workers = new Set((await reader.list(layout.workers)).map(({ key }) => textOf(key)));
   const isAlive = (key: string): boolean => workers.has(key);
@@ -116,6 +118,15 @@ async function readQueue(reader: PacedReader, named: Named, changes: QueueChange
   const failedFronts = await (changes?.fronts.apply(reader) ?? findFailedFronts(reader, layout));
   const blockedLines = failedFronts.size + (await countRunningFronts(reader, layout, running, isAlive));
   return { ...figures, failedFronts, blockedLines };
+}
+
+/** Only a queue with groups has such keys among the other waiting ones. */
+async function countHeldBack(reader: PacedReader, layout: QueueLayout): Promise<number> {
+  let count = await reader.count(layout.behind);
+  if ((await reader.firstKey(layout.groups, endOfFolder(layout.groups))) === undefined) return count;
+  for await (const { key } of reader.recordsBetween(layout.waiting, layout.behind))
+    if (isHeldBack(layout, textOf(key))) count += 1;
+  return count;
 }
 
 /** Undefined if the history no longer has the changes, or if counting again is cheaper. */
@@ -144,6 +155,7 @@ async function changesSince(reader: PacedReader, { revision, byPrefix }: QueueRe
     const name = keyName(key);
     const state = countedStates.find((each) => name.startsWith(countedFolders[each], queue.prefix.length));
     if (state !== undefined) changed.keys[state] += growth;
+    if (state === "waiting" && isHeldBack(queue.layout, name)) changed.keys.heldBack += growth;
     if (state === "batches") changed.batchKeys.add(name);
     changed.fronts.add(key, name, growth);
   });

@@ -6,7 +6,7 @@
  * scrape gets the previous figures if a reading takes over 250 ms. Times follow the leader's clock.
  *
  * An attempt that has lost its worker counts as failed, and so blocks its line. A schedule stays failing during its
- * next run, and until its stored error expires after 90 days. A run that cannot store its outcome changes nothing. A
+ * next run, and until its stored error expires after 90 days. A run that never stores its end counts as failed. A
  * schedule whose `state` key holds something else is omitted.
  */
 
@@ -72,6 +72,7 @@ export class RecipeMetrics {
       })),
     );
     const waits = byQueue(({ dueTime }) => secondsSince(dueTime));
+    const heldBack = byQueue(({ keys }) => keys.heldBack);
     const blocked = byQueue(({ blockedLines }) => blockedLines);
     const workers = byQueue((queue) => queue.workers);
     const paused = byQueue(({ isPaused }) => Number(isPaused));
@@ -83,13 +84,14 @@ export class RecipeMetrics {
     return [
       gauge("balsa_queue_items", "Items of the queue in that state; waiting includes delayed items", items),
       gauge("balsa_queue_oldest_wait_seconds", "How long the item that has been due longest has waited", waits),
+      gauge("balsa_queue_held_back_items", "Waiting items that their line or their group holds back", heldBack),
       gauge("balsa_queue_blocked_lines", "Lines whose front has failed at least once", blocked),
       gauge("balsa_queue_workers", "Live workers of the queue", workers),
       gauge("balsa_queue_paused", "1 while the queue is paused", paused),
       gauge("balsa_queue_repeat_overdue_seconds", "How long a repeat has lacked the item of a due tick", repeats),
       gauge("balsa_queue_oldest_batch_seconds", "The age of the oldest unfinished batch", batches),
       gauge("balsa_schedule_overdue_seconds", "How long the next tick has been due without a claim", overdue),
-      gauge("balsa_schedule_failing", "1 if the last finished run failed or timed out", failing),
+      gauge("balsa_schedule_failing", "1 if the last run failed, timed out, or did not finish", failing),
       gauge(
         "balsa_recipes_omitted",
         `Queues and schedules left out: the caller may not read their keys, they exceed ${namesMax}, or their figures are old`,

@@ -38,8 +38,8 @@ async function readFailing(reader: PacedReader, { prefix }: Named, state: Uint8A
   const keys = scheduleKeysOf(prefix);
   const record = parseScheduleRecord(state);
   const stored = await reader.record(keys.error);
-  if (record === undefined || stored === undefined) return false;
-  const { value, expiresAt } = stored;
-  const error = expiresAt === undefined ? { value } : { value, expires: new Date(expiresAt) };
+  if (record === undefined) return false;
+  const expiry = stored?.expiresAt === undefined ? {} : { expires: new Date(stored.expiresAt) };
+  const error = stored && { value: stored.value, ...expiry };
   return isFailing(record, error, (await reader.get(keys.running)) !== undefined);
 }

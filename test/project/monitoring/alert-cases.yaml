@@ -425,13 +425,13 @@ tests:
         exp_alerts:
           - exp_labels: { job: balsa, severity: warning, schedule: report }
             exp_annotations:
-              summary: "The last run of the schedule report failed. Read its error in the console."
+              summary: "The last run of the schedule report failed or did not finish. Read its error in the console."
       - eval_time: 25m
         alertname: BalsaScheduleFailing
         exp_alerts:
           - exp_labels: { job: balsa, severity: warning, schedule: report }
             exp_annotations:
-              summary: "The last run of the schedule report failed. Read its error in the console."
+              summary: "The last run of the schedule report failed or did not finish. Read its error in the console."
       - { eval_time: 29m, alertname: BalsaScheduleFailing, exp_alerts: [] }
   - interval: 1m
     input_series:
@@ -491,6 +491,27 @@ tests:
             exp_annotations:
               summary: "Some queues or schedules have no metrics, and raise no alerts. Check the token's permissions."
       - { eval_time: 29m, alertname: BalsaRecipesOmitted, exp_alerts: [] }
+  - interval: 1m
+    input_series:
+      - series: 'balsa_queue_held_back_items{job="balsa",queue="stuck",instance="n1"}'
+        values: 3000x20 stale
+      - series: 'balsa_queue_held_back_items{job="balsa",queue="stuck",instance="n2"}'
+        values: _x23 3000x10 0x9
+      - series: 'balsa_queue_held_back_items{job="balsa",queue="draining",instance="n1"}'
+        values: 3000-10x40
+      - series: 'balsa_queue_held_back_items{job="balsa",queue="paused",instance="n1"}'
+        values: 3000x40
+      - series: 'balsa_queue_paused{job="balsa",queue="paused",instance="n1"}'
+        values: 1x40
+    alert_rule_test:
+      - { eval_time: 29m, alertname: BalsaQueueItemsHeldBack, exp_alerts: [] }
+      - eval_time: 31m
+        alertname: BalsaQueueItemsHeldBack
+        exp_alerts:
+          - exp_labels: { job: balsa, severity: warning, queue: stuck }
+            exp_annotations:
+              summary: "Items of the queue stuck stay held back. Look for a hung job, or raise their limits."
+      - { eval_time: 36m, alertname: BalsaQueueItemsHeldBack, exp_alerts: [] }
   - interval: 1m
     input_series:
       - series: 'balsa_queue_blocked_lines{job="balsa",queue="hooks",instance="n1"}'

@@ -9,6 +9,7 @@ import { warnOfCallback } from "../../check/arguments.ts";
 import { checkQueueOptions, holdersOf, type LockOptions } from "../../check/call-options.ts";
 import { ttlMsOfOptions } from "../../check/value.ts";
 import { badRequest, runCall, withCallName, withoutCall } from "../../support/call-error.ts";
+import { lockValueOf } from "../../support/holder.ts";
 import { type HeldKey, heldCompare } from "./held-key.ts";
 import { type LockContext, queuePrefixOf, waitInQueue } from "./waiting.ts";
 
@@ -87,7 +88,12 @@ function acquire(context: LockContext, name: string, options: LockOptions): Prom
   return runCall("lock", name, async () => {
     const prefix = queuePrefixOf("lock", name);
     checkQueueOptions("lock", options);
-    return await waitInQueue(context, { prefix, value: context.link.holderTag, holders: holdersOf(options) }, options);
+    const holders = holdersOf(options);
+    return await waitInQueue(
+      context,
+      { prefix, value: lockValueOf(context.link.holderTag, holders), holders },
+      options,
+    );
   });
 }
 

@@ -5,13 +5,18 @@
  */
 
 import { textOf } from "../../../base/bytes.ts";
-import { endOfFolder, parsePositionTime, startOfNextPriority } from "../../../base/queue-format.ts";
+import { endOfFolder, isParked, parsePositionTime, startOfNextPriority } from "../../../base/queue-format.ts";
 import type { Item } from "../../api/item.ts";
 import { isLastAttempt, parsePlan, parseRunning, type QueueLayout } from "./layout.ts";
 import { listRunning, type Orphan, type QueueContext, type StoredRecord } from "./orphans.ts";
 
 /** Reads the first key of a range. */
 export type ReadFirst = (range: { readonly start: string; readonly end: string }) => Promise<Uint8Array | undefined>;
+
+/** Whether this is the waiting key of an item that its line or its group holds back. It is not due, however old it is. */
+export function isHeldBack({ waiting, behind }: QueueLayout, key: string): boolean {
+  return key.startsWith(behind) || (key.startsWith(waiting) && isParked(key));
+}
 
 export async function oldestWaitMs(context: QueueContext): Promise<number> {
   const { client, clock, layout } = context;

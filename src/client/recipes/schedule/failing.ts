@@ -1,11 +1,22 @@
 /**
  * @module
- * Decides whether a schedule's last finished run failed, for its claims, `/metrics` and the console.
+ * Decides whether a schedule's last run failed or did not finish, for its claims, `/metrics` and the console.
  */
 
 import type { Item } from "../../api/item.ts";
-import { decodeFailedRun, errorKeptMs, type ScheduleRecord } from "./record.ts";
+import { decodeFailedRun, errorKeptMs, type FailedRun, type ScheduleRecord } from "./record.ts";
 import { storedTickAfter } from "./ticks.ts";
+
+/** The last run, if it has ended without storing its outcome. */
+export function unfinishedRunOf(
+  { last, unfinished }: ScheduleRecord,
+  error: Pick<Item, "value"> | undefined,
+  isRunning: boolean,
+): FailedRun | undefined {
+  if (unfinished !== true || isRunning || last === undefined) return undefined;
+  if (error !== undefined && decodeFailedRun(error.value)?.tick === last) return undefined;
+  return { tick: last, error: "the run did not finish: its process ended, or was silent for its ttl", stack: "" };
+}
 
 /** Takes the schedule's three keys from one revision. The key `error` alone does not decide: it outlasts a success. */
 export function isFailing(
@@ -13,6 +24,7 @@ export function isFailing(
   error: Pick<Item, "value" | "expires"> | undefined,
   isRunning: boolean,
 ): boolean {
+  if (unfinishedRunOf(record, error, isRunning) !== undefined) return true;
   const { since, last } = record;
   const failed = error && decodeFailedRun(error.value);
   if (failed === undefined || last === undefined || failed.tick > last) return false;

@@ -29,6 +29,8 @@ export interface ScheduleRecord extends Times, Expression {
   readonly started?: Expression | undefined;
   /** Set by a claim that follows a failed run, and kept until a run succeeds. */
   readonly failing?: boolean | undefined;
+  /** Set by a claim, and removed when its run has ended. Without the key `running`, the run has lost its process. */
+  readonly unfinished?: boolean | undefined;
 }
 
 /** The last run that failed. */
@@ -60,19 +62,21 @@ export function floorOf({ since, last = since }: Times): number {
 /** Adds `next`, which is only for operators and tools. `newest` is the expression that was started last. */
 export function encodeRecord(
   ticks: Ticks,
-  times: Times & Pick<ScheduleRecord, "failing">,
+  times: Times & Pick<ScheduleRecord, "failing" | "unfinished">,
   newest: Expression = ticks,
 ): string {
   const { cron, timezone } = ticks;
   const next = ticks.after(floorOf(times));
   const started = isSameExpression(ticks, newest) ? undefined : { cron: newest.cron, timezone: newest.timezone };
   const dates = { since: dateOf(times.since), last: dateOf(times.last), next: dateOf(next) };
-  return JSON.stringify({ cron, timezone, ...dates, started, failing: times.failing || undefined });
+  const marks = { failing: times.failing || undefined, unfinished: times.unfinished || undefined };
+  return JSON.stringify({ cron, timezone, ...dates, started, ...marks });
 }
 
 /** A stored record after a run has succeeded. */
 export function withoutFailing(value: Uint8Array): string {
-  return JSON.stringify(parseJson(value), (name, field: unknown) => (name === "failing" ? undefined : field));
+  const marks = ["failing", "unfinished"];
+  return JSON.stringify(parseJson(value), (name, field: unknown) => (marks.includes(name) ? undefined : field));
 }
 
 /** Throws `BAD_REQUEST` if the key holds something else. Replacing it could repeat a tick. */
@@ -86,11 +90,12 @@ export function decodeScheduleRecord({ key, value }: Pick<Item, "key" | "value">
 export function parseScheduleRecord(value: Uint8Array): ScheduleRecord | undefined {
   const fields = parseJson(value);
   if (!isExpression(fields)) return undefined;
-  const { cron, timezone, started, failing } = fields;
+  const { cron, timezone, started, failing, unfinished } = fields;
   const since = timeOf(fields["since"]);
   const last = fields["last"] === null ? undefined : timeOf(fields["last"]);
   if (Number.isNaN(floorOf({ since, last }))) return undefined;
-  return { cron, timezone, since, last, failing: failing === true, ...(isExpression(started) ? { started } : {}) };
+  const marks = { failing: failing === true, unfinished: unfinished === true };
+  return { cron, timezone, since, last, ...marks, ...(isExpression(started) ? { started } : {}) };
 }
 
 /** The stored `next`: the first tick without a claim, or Infinity. Undefined for a value that no schedule wrote. */

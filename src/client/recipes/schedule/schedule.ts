@@ -3,7 +3,8 @@
  * Runs each tick of a cron expression in at most one process.
  *
  * A claim is one transaction. It advances the last tick in the key `state`, so that no tick runs twice, and creates the
- * key `running` with a lease, so that no runs overlap. Between its ticks a schedule holds nothing but a timer.
+ * key `running` with a lease, so that no runs overlap. `state` is marked until the run has ended, so that a run that
+ * ends its process leaves a trace. Between its ticks a schedule holds nothing but a timer.
  */
 
 import { joinSignals, onAbort } from "../../../base/async/abort.ts";
@@ -24,7 +25,7 @@ import type { TracedOperation } from "../../tasks/tracer.ts";
 import { heldCompare } from "../lock/held-key.ts";
 import { describeStoredTick, isTooFarAhead, readWithTime, type TimedRead, tooFarAhead } from "./cluster-time.ts";
 import { rejectMisleadingZone, rejectSplitStep } from "./expression.ts";
-import { isFailing } from "./failing.ts";
+import { isFailing, unfinishedRunOf } from "./failing.ts";
 import { parseScheduleOptions, type ScheduleOptions, type ScheduleSettings } from "./options.ts";
 import {
   decodeScheduleRecord,
@@ -79,6 +80,8 @@ interface Claim {
   readonly isStale: boolean;
   /** Whether the last finished run failed. */
   readonly failing: boolean;
+  /** Removes the claim's mark from `state`, unless that has changed. */
+  readonly finish: Transaction;
 }
 
 /** How long timers and requests may take before a tick counts as missed. */
@@ -203,14 +206,16 @@ class Runner {
   }
 
   /** Stores a new or changed expression. Does nothing if another process was faster. */
-  async #define(task: TaskContext, { record, unchanged, clusterMs }: View): Promise<void> {
+  async #define(task: TaskContext, { record, unchanged, running, clusterMs }: View): Promise<void> {
     const now = this.#clock.now();
     // The tick at which a reset is noticed has run nowhere.
     const startedAt = this.#startedAt ?? (this.#awaitsReset && this.#isAwaitedDue(now) ? this.#awaited - 1 : now);
     const since = isTooFarAhead(startedAt, clusterMs) ? clusterMs : startedAt;
     const { ticks } = this.#config;
     const times = { since: record ? ticks.startAfter(record, floorOf(record), since) : since, last: record?.last };
-    const put = { key: this.#stateKey, value: encodeRecord(ticks, { ...times, failing: record?.failing }) };
+    // A run in progress could not remove its mark from a changed record.
+    const marks = { failing: record?.failing, unfinished: running === undefined && record?.unfinished };
+    const put = { key: this.#stateKey, value: encodeRecord(ticks, { ...times, ...marks }) };
     const { succeeded } = await this.#runtime.txn({ if: [unchanged], then: [{ put }] }, { signal: task.signal });
     if (!succeeded) return;
     this.#startedAt = undefined;
@@ -265,17 +270,29 @@ class Runner {
     // Tasks of one client share the lease, so the lease does not identify a claim.
     const id = `${lease.id}-${Math.random().toString(36).slice(2)}${this.#runtime.link.holderTag}`;
     let cleanup: Transaction | undefined = this.#cleanupOf(view, id);
+    let claim: Claim | undefined;
     try {
+      // The claim replaces the only trace of such a run.
+      const lost = unfinishedRunOf(record, view.error, false);
+      if (lost !== undefined)
+        await this.#storeError(task, lease, view.unchanged, { tick: lost.tick, cause: lost.error });
       const send = () => this.#claim(view, record, { id, lease, signal });
-      const claim = await lease.write(() => this.#runtime.limit(send, signal));
+      claim = await lease.write(() => this.#runtime.limit(send, signal));
       // A disk below its floor rejects a transaction with a put in either branch.
       cleanup = claim && { ...cleanup, else: [] };
       if (claim === undefined || claim.isStale || signal.aborted || lease.lost.aborted) return false;
       await this.#run(task, claim, lease);
       return true;
     } finally {
-      await lease.release(cleanup, { stopsLateWrite: true });
+      const release = (): Promise<void> => lease.release(cleanup, { stopsLateWrite: true });
+      // The two steps share one limit on the wait.
+      await (claim ? this.#runtime.awaitUnlessOutage(this.#finish(claim, lease).then(release)) : release());
     }
+  }
+
+  /** Precedes the deletion of `running`. It also works for a stopped task, and goes on through an outage. */
+  #finish({ finish }: Claim, { cluster }: LeaseShare): Promise<void> {
+    return this.#runtime.awaitUnlessOutage(this.#runtime.cleanUp({ ...transactionRequest(finish), cluster }));
   }
 
   /** Claims the tick that is due now, since the waits for the lease and the request's slot may have been long. */
@@ -284,7 +301,9 @@ class Runner {
     if (tick === undefined || isTooFarAhead(tick, view.clusterMs)) return undefined;
     const key = this.#runningKey;
     const failing = isFailing(record, view.error, false);
-    const state = encodeRecord(this.#config.ticks, { ...record, last: tick, failing }, record.started ?? record);
+    const stateOf = (unfinished: boolean): string =>
+      encodeRecord(this.#config.ticks, { ...record, last: tick, failing, unfinished }, record.started ?? record);
+    const state = stateOf(true);
     const request = transactionRequest({
       if: [view.unchanged, { key, target: "version", op: "=", operand: 0 }],
       then: [{ put: { key: this.#stateKey, value: state } }, { put: { key, value: id, lease: lease.id } }],
@@ -294,7 +313,11 @@ class Runner {
     const { succeeded, revision: fence } = parseTransactionResult(expectJson(response));
     // A prompt claim runs even if the next tick has come, or a busy process might never run a frequent schedule.
     const isStale = this.#clock.monotonic() - sentAt > onTimeMs && this.#dueTick(record, this.#clock.now()) !== tick;
-    return succeeded ? { tick, fence, isStale, failing } : undefined;
+    const finish: Transaction = {
+      if: [{ key: this.#stateKey, target: "value", op: "=", operand: state }],
+      then: [{ put: { key: this.#stateKey, value: stateOf(false) } }],
+    };
+    return succeeded ? { tick, fence, isStale, failing, finish } : undefined;
   }
 
   /**
@@ -375,7 +398,7 @@ class Runner {
   async #storeError(
     task: TaskContext,
     lease: LeaseShare,
-    held: Compare,
+    guard: Compare,
     { tick, cause }: Failure & { readonly tick: number },
   ): Promise<void> {
     const key = this.#errorKey;
@@ -383,7 +406,7 @@ class Runner {
     const ended = joinSignals([task.signal, lease.lost]);
     const store = (isShort: boolean): Promise<unknown> => {
       const put = { key, value: encodeFailedRun(tick, cause, isShort), expires };
-      return this.#runtime.txn({ if: [held], then: [{ put }] }, { signal: ended.signal, cluster: lease.cluster });
+      return this.#runtime.txn({ if: [guard], then: [{ put }] }, { signal: ended.signal, cluster: lease.cluster });
     };
     await store(false)
       .catch((error: unknown) => hasCode(error, "STORAGE_FULL") && store(true))

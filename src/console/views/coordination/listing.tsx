@@ -46,26 +46,38 @@ export interface Paged<Row> extends Polled<RowPage<Row, unknown>> {
   readonly setFilter: (filter: string) => void;
   /** Whether something other than `filter` limits the rows. */
   readonly isNarrowed?: boolean;
+  /** Set once the page has not found its rows at the first try. */
+  readonly search: "running" | "stopped" | undefined;
+  readonly toggleSearch: () => void;
   /** Counted from 1. */
   readonly number: number;
   readonly goBack: (() => void) | undefined;
   readonly goOn: (() => void) | undefined;
 }
 
+interface Place<Position> {
+  readonly filter: string;
+  /** Where each page after the first starts. */
+  readonly trail: readonly Position[];
+  readonly isStopped?: boolean;
+}
+
 export const pageSize = 25;
 const previewSize = 5;
 const pollMs = 2_000;
+/** A long search is repeated less often, so that it loads the node no more than a short one. */
+const pauseAfter = ({ loads }: { readonly loads: number }): number => loads * pollMs;
 
 export function useLoad<T>(
   load: (reader: Reader) => Promise<T>,
-  intervalMs: number = pollMs,
+  intervalMs: number | ((data: T) => number) = pollMs,
   inputs: readonly unknown[] = [],
 ): Polled<T> {
   const { client, identity } = useSession();
   return usePoll((signal) => load({ client, identity, signal }), intervalMs, inputs);
 }
 
-/** The URL keeps the filter. A new filter returns to the first page. */
+/** The URL keeps the filter. A new filter returns to the first page. A page searches on until it has a row. */
 export function usePaged<Row, Position>(
   load: (reader: Reader, request: PageRequest<Position>) => Promise<RowPage<Row, Position>>,
   isPreview = false,
@@ -73,18 +85,29 @@ export function usePaged<Row, Position>(
   const { params } = useRoute();
   const linked = isPreview ? "" : (params.get("filter") ?? "");
   // The route changes only after a delay, in which a field that showed it would lose keystrokes.
-  const [{ filter, trail }, setPlace] = useState<{ filter: string; trail: readonly Position[] }>({
-    filter: linked,
-    trail: [],
-  });
+  const [place, setPlace] = useState<Place<Position>>({ filter: linked, trail: [] });
+  const [searched, setSearched] = useState<Place<Position>>();
+  const { filter, trail, isStopped = false } = place;
   useLayoutEffect(() => {
     if (linked !== filter) setPlace({ filter: linked, trail: [] });
   }, [linked]);
   const request = { filter, from: trail.at(-1), size: isPreview ? previewSize : pageSize };
-  const polled = useLoad((reader) => load(reader, request), pollMs, [filter, trail]);
+  const search = async (reader: Reader): Promise<RowPage<Row, Position> & { readonly loads: number }> => {
+    for (let { from } = request, loads = 1; ; loads++) {
+      const page = await load(reader, { ...request, from });
+      if (page.rows.length > 0 || page.next === undefined || isStopped) return { ...page, loads };
+      from = page.next;
+      setSearched(place);
+    }
+  };
+  const polled = useLoad(search, pauseAfter, [place]);
   const next = polled.data?.next;
+  const isSearching = searched === place && polled.data === undefined && polled.error === undefined;
+  const isCutShort = isStopped && (polled.data === undefined || (polled.data.rows.length === 0 && next !== undefined));
   return {
     ...polled,
+    search: isSearching ? "running" : isCutShort ? "stopped" : undefined,
+    toggleSearch: () => setPlace({ filter, trail, isStopped: !isStopped }),
     filter,
     setFilter: (text) => {
       setPlace({ filter: text, trail: [] });
@@ -119,7 +142,7 @@ export function ListCard<Row>({ title, paged, filter, previewOf, needs, hint, ch
   const empty = isWhole ? (
     <Empty title={isAll ? `No ${noun}` : `No ${noun} match`}>{isAll && hint}</Empty>
   ) : (
-    <Empty title={`No ${noun} on this page`}>{hasMore && "More keys remain to be searched."}</Empty>
+    <Empty title={`No more ${noun}`} />
   );
   const actions = previewOf
     ? hasMore && <a href={sectionHref(previewOf)}>Show more {noun}</a>
@@ -127,9 +150,28 @@ export function ListCard<Row>({ title, paged, filter, previewOf, needs, hint, ch
   const content = ({ rows }: RowPage<Row, unknown>): ComponentChildren => children({ label: title, rows, empty });
   return (
     <Card title={title} actions={actions}>
-      {needs ? <Forbidden needs={needs} /> : <WhenLoaded polled={paged}>{content}</WhenLoaded>}
-      {!previewOf && !isWhole && <Pager label={`Pages of ${noun}`} paged={paged} />}
+      {needs ? (
+        <Forbidden needs={needs} />
+      ) : paged.search ? (
+        <Search {...paged} />
+      ) : (
+        <WhenLoaded polled={paged}>{content}</WhenLoaded>
+      )}
+      {!previewOf && !isWhole && !(paged.search && paged.number === 1) && (
+        <Pager label={`Pages of ${noun}`} paged={paged} />
+      )}
     </Card>
+  );
+}
+
+function Search({ search, toggleSearch }: Paged<unknown>): VNode {
+  const [title, action] = search === "running" ? ["Searching…", "Stop"] : ["The search was stopped", "Search again"];
+  return (
+    <Empty title={<span role="status">{title}</span>}>
+      <Button small onClick={toggleSearch}>
+        {action}
+      </Button>
+    </Empty>
   );
 }
 

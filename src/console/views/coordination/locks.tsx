@@ -47,11 +47,7 @@ export function ContendedList({ kind, isPreview }: ListProps & { readonly kind: 
   const value: Column<Contenders> = { header: "Value", cell: (row) => <KeyText value={row.value ?? ""} max={80} /> };
   const columns: Column<Contenders>[] = [
     { header: "Name", cell: ({ name }) => <NameLink section={section} name={name} /> },
-    {
-      header: holder,
-      cell: ({ line: [first] }) =>
-        first ? <HolderLink holder={first.holder} lease={first.lease} /> : <span class="muted">unknown</span>,
-    },
+    { header: holder, cell: (row) => <Holders {...row} /> },
     ...(kind === "election" ? [value] : []),
     { header: "Waiters", cell: (row) => <Waiters {...row} /> },
     { header: "Fence", kind: "number", optional: true, cell: ({ line }) => line[0]?.createRevision },
@@ -63,9 +59,16 @@ export function ContendedList({ kind, isPreview }: ListProps & { readonly kind: 
   );
 }
 
+function Holders({ line }: Contenders): VNode {
+  const [first, ...others] = line.filter(({ holds }) => holds);
+  if (first === undefined) return <span class="muted">unknown</span>;
+  if (others.length > 0) return <Badge tone="good">{plural(others.length + 1, "holder")}</Badge>;
+  return <HolderLink holder={first.holder} lease={first.lease} />;
+}
+
 function Waiters({ line, isTooLong }: Contenders): VNode {
   if (isTooLong) return <Badge tone="warn">{formatCount(contendersMax)}+ waiting</Badge>;
-  const waiters = line.slice(1);
+  const waiters = line.filter(({ holds }) => !holds);
   if (waiters.length === 0) return <span class="muted">none</span>;
   return (
     <span class="row">
@@ -85,30 +88,40 @@ export function ContendedPage({ kind, name }: { readonly kind: Kind; readonly na
   const named = namedOf(kind, name);
   const polled = useLoad(async (reader) => (await kinds[kind].load(reader, named)) ?? null);
   const [released, setReleased] = useState<ListedContender>();
-  const holder = polled.data?.line[0];
+  const releaseButton = (row: ListedContender): VNode | undefined =>
+    row.holds && mayWrite(identity, row.key) ? (
+      <Button small kind="danger" onClick={() => setReleased(row)}>
+        Release
+      </Button>
+    ) : undefined;
+  const confirm = async (seen: ListedContender): Promise<void> => {
+    if (!(await release(client, seen).finally(polled.refresh)))
+      throw new Error(`That holder no longer has this ${kind}. Nothing was changed.`);
+  };
+  const subject = (
+    <>
+      Release the {kind} <KeyText value={name} max={80} />
+    </>
+  );
   return (
     <>
-      <SubjectHeader kind={kinds[kind].title} name={name}>
-        {holder !== undefined && mayWrite(identity, holder.key) && (
-          <Button kind="danger" onClick={() => setReleased(holder)}>
-            Release
-          </Button>
-        )}
-      </SubjectHeader>
+      <SubjectHeader kind={kinds[kind].title} name={name} />
       <WhenLoaded polled={polled}>
-        {(found) => (found === null ? <Empty title={`Nobody holds this ${kind}`} /> : <Line kind={kind} {...found} />)}
+        {(found) =>
+          found === null ? (
+            <Empty title={`Nobody holds this ${kind}`} />
+          ) : (
+            <Line kind={kind} action={releaseButton} {...found} />
+          )
+        }
       </WhenLoaded>
       {released !== undefined && (
         <Confirm
           title={`Release this ${kind}?`}
-          subject={
-            <>
-              Release the {kind} <KeyText value={name} max={80} />
-            </>
-          }
+          subject={subject}
           action="Release"
           danger
-          onConfirm={() => release(client, released).then(polled.refresh)}
+          onConfirm={() => confirm(released)}
           onClose={() => setReleased(undefined)}
         >
           <HolderFacts {...released} />
@@ -142,10 +155,18 @@ function HolderFacts({ holder, lease }: ListedContender): VNode {
   );
 }
 
-function Line({ kind, line, isTooLong, value }: Contenders & { readonly kind: Kind }): VNode {
+interface LineProps extends Contenders {
+  readonly kind: Kind;
+  readonly action: (row: ListedContender) => VNode | undefined;
+}
+
+function Line({ kind, action, line, isTooLong, value }: LineProps): VNode {
   if (isTooLong)
     return <Empty title="Too many waiters to show">There are over {formatCount(contendersMax)} keys.</Empty>;
-  const rows = line.slice(0, namedMax).map((head, place) => ({ ...head, place }));
+  let waiters = 0;
+  const rows = line
+    .map((head) => ({ ...head, place: head.holds ? 0 : ++waiters }))
+    .filter(({ holds }, at) => holds || at < namedMax);
   const { holder } = kinds[kind];
   return (
     <>
@@ -153,7 +174,7 @@ function Line({ kind, line, isTooLong, value }: Contenders & { readonly kind: Ki
       <Table
         label={`${holder} and waiters`}
         rows={rows}
-        keyOf={({ place }) => place}
+        keyOf={({ key }) => key.join()}
         columns={[
           {
             header: "Place",
@@ -162,14 +183,10 @@ function Line({ kind, line, isTooLong, value }: Contenders & { readonly kind: Ki
           { header: "Process", cell: (row) => <HolderLink holder={row.holder} lease={row.lease} /> },
           { header: "Key", optional: true, cell: ({ key }) => <KeyText value={key} max={120} /> },
           { header: "Fence", kind: "number", cell: ({ createRevision }) => createRevision },
+          { header: "Actions", kind: "actions", cell: action },
         ]}
       />
-      {line.length > namedMax && <p class="muted">And {plural(line.length - namedMax, "more waiter")}.</p>}
-      {kind === "lock" && line.length > 1 && (
-        <p class="muted">
-          If callers set <code>holders</code>, that many of the first rows hold the lock.
-        </p>
-      )}
+      {line.length > rows.length && <p class="muted">And {plural(line.length - rows.length, "more waiter")}.</p>}
     </>
   );
 }

@@ -4,7 +4,7 @@
  */
 
 import type { ComponentChildren, VNode } from "preact";
-import { useMemo, useRef, useState } from "preact/hooks";
+import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 import {
   type DeadRow,
   type DoneRow,
@@ -63,6 +63,8 @@ interface ItemList<Found, Row> {
   /** Adds what else the rows of a page show. */
   readonly complete: (reader: Reader, rows: readonly Found[]) => Promise<readonly Row[]> | readonly Row[];
 }
+
+const retriedShownMs = 10_000;
 
 function errorColumn(header: string): Column<DeadRow | WaitingRow> {
   return { header, optional: true, cell: ({ error }) => error !== undefined && <Clipped text={error} kind="long" /> };
@@ -129,6 +131,11 @@ export function DeadItems(props: ChangeProps): VNode {
   const { buttons, dialog, refresh, mayChange } = useItemActions(props, paged);
   const [retried, setRetried] = useState<number>();
   const [isAsked, setAsked] = useState(false);
+  // The items may die again, so the message must not stay beside them.
+  useEffect(() => {
+    const timer = isAsked ? undefined : setTimeout(() => setRetried(undefined), retriedShownMs);
+    return () => clearTimeout(timer);
+  }, [isAsked]);
   const ask = (): void => {
     setRetried(undefined);
     setAsked(true);

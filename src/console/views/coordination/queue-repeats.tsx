@@ -40,20 +40,26 @@ interface DialogProps {
 const badges = {
   idle: ["neutral", "Idle", "It waits for its next tick."],
   active: ["info", "Active", "Its last item waits or runs."],
-  failing: ["bad", "Failing", "Its last item is dead."],
   blocked: ["bad", "Blocked", "Its ticks add nothing while its last item waits or runs."],
   overdue: ["warn", "Overdue", "No worker has handled its next tick."],
   invalid: ["bad", "Invalid", "Its keys were changed from outside."],
 } as const;
 
 function columnsOf({ name }: QueueSummary, rows: readonly ShownRepeat[]): Column<ShownRepeat>[] {
-  const stateOf = ({ id, state, itemId }: ShownRepeat): VNode => {
+  const stateOf = ({ id, state, isFailing, itemId }: ShownRepeat): VNode => {
     const [tone, text, title] = badges[state];
     return (
       <>
-        <Badge tone={tone} title={title}>
-          {text}
-        </Badge>{" "}
+        {isFailing && (
+          <Badge tone="bad" title="An item has died, and none has succeeded since.">
+            Failing
+          </Badge>
+        )}{" "}
+        {!(isFailing && (state === "idle" || state === "active")) && (
+          <Badge tone={tone} title={title}>
+            {text}
+          </Badge>
+        )}{" "}
         {itemId !== undefined && (
           <a href={queueHref(name, { state: "repeats", id: itemId })} aria-label={`Item of ${visibleText(id)}`}>
             Item
@@ -70,9 +76,18 @@ function columnsOf({ name }: QueueSummary, rows: readonly ShownRepeat[]): Column
     {
       header: "Last tick",
       optional: true,
-      cell: ({ lastMs }) => (lastMs === undefined ? <span class="muted">never</span> : <Moment atMs={lastMs} />),
+      cell: ({ addedMs }) => (addedMs === undefined ? <span class="muted">never</span> : <Moment atMs={addedMs} />),
     },
-    { header: "Next tick", optional: true, cell: ({ nextMs }) => nextMs !== undefined && <Moment atMs={nextMs} /> },
+    {
+      header: "Next tick",
+      optional: true,
+      cell: ({ nextMs, state }) =>
+        state === "blocked" ? (
+          <span class="muted">after its item</span>
+        ) : (
+          nextMs !== undefined && <Moment atMs={nextMs} />
+        ),
+    },
   ];
 }
 

@@ -3,7 +3,7 @@
  * Work queues with their counts, and the page of one queue.
  */
 
-import type { VNode } from "preact";
+import type { ComponentChildren, VNode } from "preact";
 import { useLayoutEffect, useState } from "preact/hooks";
 import { type BoundedCount, loadQueue, type QueueSummary } from "../../../client/inspect/queues.ts";
 import { namedOf } from "../../../client/inspect/scan.ts";
@@ -54,7 +54,7 @@ const columns: readonly Column<QueueSummary>[] = [
   { header: "Workers", kind: "number", optional: true, cell: ({ workers }) => textOfCount(workers) },
   { header: "Repeats", kind: "number", optional: true, cell: ({ repeats }) => textOfCount(repeats) },
   { header: "Waiting", kind: "number", cell: ({ waiting }) => textOfCount(waiting) },
-  { header: "Oldest wait", kind: "number", optional: true, cell: textOfWait },
+  { header: "Oldest wait", kind: "number", optional: true, cell: waitOf },
   { header: "Running", kind: "number", cell: ({ running }) => textOfCount(running) },
   {
     header: "Dead",
@@ -74,8 +74,17 @@ function textOfCount({ count, isCut }: BoundedCount): string {
   return `${formatCount(count)}${isCut ? "+" : ""}`;
 }
 
-function textOfWait({ oldestWaitMs }: QueueSummary): string {
-  return oldestWaitMs === 0 ? "–" : formatDuration(oldestWaitMs);
+function waitOf({ oldestWaitMs, heldBack }: QueueSummary): ComponentChildren {
+  const wait = oldestWaitMs > 0 && formatDuration(oldestWaitMs);
+  if (heldBack.count === 0) return wait || "–";
+  return (
+    <>
+      {wait}{" "}
+      <Badge tone="warn" title="They wait for their group or their ordering key.">
+        {textOfCount(heldBack)} held back
+      </Badge>
+    </>
+  );
 }
 
 export function QueueList({ isPreview }: ListProps): VNode {
@@ -159,7 +168,7 @@ function Counts({ queue }: { readonly queue: QueueSummary }): VNode {
         <Facts
           facts={[
             ["Workers", textOfCount(workers)],
-            ["Oldest wait", textOfWait(queue)],
+            ["Oldest wait", waitOf(queue)],
           ]}
         />
         {[waiting, running, dead].some(({ isCut }) => isCut) && (

@@ -14,6 +14,7 @@ import { TextBlock } from "./text-block.tsx";
 const badges = {
   idle: ["neutral", "Idle"],
   running: ["good", "Running"],
+  blocked: ["bad", "Blocked"],
   overdue: ["warn", "Overdue"],
   invalid: ["bad", "Invalid"],
 } as const;
@@ -27,7 +28,11 @@ const columns: readonly Column<Schedule>[] = [
     cell: ({ last, state }) =>
       last === undefined ? state !== "invalid" && <span class="muted">never</span> : <Moment atMs={last} />,
   },
-  { header: "Next tick", cell: ({ next }) => next !== undefined && <Moment atMs={next} /> },
+  {
+    header: "Next tick",
+    cell: ({ next, state }) =>
+      next === undefined ? state === "blocked" && <span class="muted">after this run</span> : <Moment atMs={next} />,
+  },
 ];
 
 export function ScheduleList({ isPreview }: ListProps): VNode {
@@ -51,7 +56,8 @@ export function CronText({
 
 function State({ name, state, missed, problem, runner, failed, isFailing = false }: Schedule): VNode {
   const [tone, text] = badges[state];
-  const note = missed === undefined ? problem : `No process has run the tick of ${formatTime(missed)}`;
+  const cause = state === "blocked" ? "Its run has blocked all ticks since" : "No process has run the tick of";
+  const note = missed === undefined ? problem : `${cause} ${formatTime(missed)}`;
   return (
     <>
       {isFailing && <Badge tone="bad">Failing</Badge>}{" "}

@@ -129,12 +129,19 @@ describe("the console's Coordination view", () => {
       );
       const [holder] = line;
       assert.ok(holder);
-      await release(client, holder);
+      assert.equal(await release(client, holder), true);
       await stage.settle();
       assert.equal(lock.lost.aborted, true);
       await client.put(holder.key, "again");
-      await release(client, holder);
+      assert.equal(await release(client, holder), false);
       assert.equal(await client.getText(holder.key), "again");
+    });
+
+    it("finds each holder of a lock that admits more than one request reads", async () => {
+      const named = namedOf("lock", "wide");
+      for (let at = 0; at < 103; at++) await stage.cluster.client.put(named.prefix + at, "holders=102");
+      const { line = [] } = (await loadContenders(reader(), named)) ?? {};
+      assert.deepEqual([line.length, line.findIndex(({ holds }) => !holds)], [103, 102]);
     });
 
     it("shows a leader's value and a singleton's turn, and nothing for a free name", async () => {

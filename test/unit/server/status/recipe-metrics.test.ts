@@ -120,6 +120,20 @@ describe("the metrics of queues and schedules", () => {
     expect((await scrape())[wait]).to.equal(15);
   });
 
+  it("count the items that wait for their line, or their group's places or rate", async () => {
+    const series = 'queue_held_back_items{queue="a"}';
+    const queue = client.queue("a");
+    await queue.add(0, { delay: "1h" });
+    expect((await scrape())[series]).to.equal(0);
+    const rated = { id: "rated", concurrency: 5, rate: { max: 1, per: "1h" } } as const;
+    for (const options of [{ orderingKey: "k" }, { group: { id: "narrow", concurrency: 1 } }, { group: rated }])
+      await queue.addMany([1, 2, 3].map((value) => ({ value, ...options })));
+    queue.work(hang, { ...quiet, concurrency: 9 });
+    expect((await scrape())[series]).to.equal(6);
+    metrics = new RecipeMetrics(clock);
+    expect((await scrape())[series]).to.equal(6);
+  });
+
   it("count the items behind the front of a line as waiting, but not as due", async () => {
     const wait = 'queue_oldest_wait_seconds{queue="a"}';
     for (const value of [1, 2, 3]) await client.queue("a").add(value, { orderingKey: "k" });
@@ -343,9 +357,41 @@ describe("the metrics of queues and schedules", () => {
       expect(await client.getJson(stateKey)).to.include({ cron: "0 * * * *" });
     });
 
+    it("is failing after a run has ended with its process, and until one has succeeded", async () => {
+      for (const isFailingBefore of [false, true]) {
+        const transport = new MemoryTransport(node, clock);
+        const crashing = connect(transport);
+        crashing.schedule("s", "* * * * *", hang, { ...quiet, ttl: "10s", catchUp: "0s" });
+        await expectFailing(40_000, isFailingBefore, "running");
+        transport.disconnect();
+        crashing.close();
+        await expectFailing(20_000, true, "idle");
+      }
+      client.schedule("s", "*/1 * * * *", run, quiet);
+      await expectFailing(10_000, true, "idle");
+      await expectFailing(30_000, true, "running");
+      expect(await client.getText("balsa/schedule/s/error")).to.include("the run did not finish");
+      succeed();
+      await expectFailing(10_000, false, "idle");
+    });
+
+    it("is not failing after a deploy has stopped a run, or changed its expression", async () => {
+      await clock.advance(60_000);
+      const task = client.schedule("s", "* * * * *", run, quiet);
+      await expectFailing(40_000, false, "running");
+      await task.stop();
+      await expectFailing(10_000, false, "idle");
+      client.schedule("s", "* * * * *", run, quiet);
+      await expectFailing(50_000, false, "running");
+      client.schedule("s", "0 * * * *", run, quiet);
+      await expectFailing(10_000, false, "running");
+      succeed();
+      await expectFailing(10_000, false, "idle");
+    });
+
     it("is failing after a timeout that has outlasted several ticks, until its error is deleted", async () => {
       client.schedule("s", "* * * * *", hang, { ...quiet, timeout: "150s" });
-      await expectFailing(170_000, false, "running");
+      await expectFailing(170_000, false, "blocked");
       await expectFailing(20_000, true, "running");
       await storeClaimOfRelease09();
       await expectFailing(10_000, true, "running");
@@ -403,7 +449,7 @@ describe("the metrics of queues and schedules", () => {
       await client.put(`balsa/schedule/s${at}/state`, record);
     }
     expect(await scrape()).to.include({ recipes_omitted: 4 });
-    expect(Object.keys(samples())).to.have.length(200 * 11 + 1);
+    expect(Object.keys(samples())).to.have.length(200 * 12 + 1);
   });
 
   it("tolerate keys and values that no recipe wrote", async () => {

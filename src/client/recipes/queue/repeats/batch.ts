@@ -10,7 +10,7 @@ import { isRejected } from "../../../call/call.ts";
 import { withCallName } from "../../../support/call-error.ts";
 import type { TaskContext } from "../../../tasks/task.ts";
 import { readWithTime } from "../../schedule/cluster-time.ts";
-import { exists, isAbsent, writtenAt } from "../layout.ts";
+import { exists, writtenAt } from "../layout.ts";
 import { isFullDisk } from "../monitors/space-watch.ts";
 import type { FullQueueContext } from "../orphans.ts";
 import { itemIdOf, parseRepeatProgress, parseRule, type RepeatKeys } from "./records.ts";
@@ -98,15 +98,15 @@ async function complete({ runtime, layout, keys, task }: BatchContext, heads: re
     return [
       { txn: { if: [writtenAt(keys.rules + id, rule?.modRevision ?? 0)] } },
       { get: { key: keys.values + id } },
-      { txn: { if: [exists(layout.items + itemId), isAbsent(layout.dead + itemId)] } },
-      { txn: { if: [exists(layout.plans + itemId)] } },
+      ...[layout.items, layout.dead, layout.plans].map((folder) => ({ txn: { if: [exists(folder + itemId)] } })),
     ];
   });
   const { results } = await runtime.txn({ then }, { signal: task.signal });
   return heads.flatMap((head, at) => {
-    const [unchanged, value, ...states] = results?.slice(4 * at, 4 * at + 4) ?? [];
+    const [unchanged, value, ...states] = results?.slice(5 * at, 5 * at + 5) ?? [];
     if (!hasSucceeded(unchanged)) return [];
-    return { ...head, value: itemIn(value), isBlocked: states.some(hasSucceeded) };
+    const [hasItem = false, isDead = false, isPending = false] = states.map(hasSucceeded);
+    return { ...head, value: itemIn(value), isBlocked: isPending || (hasItem && !isDead), isDead };
   });
 }
 

@@ -45,6 +45,8 @@ export interface RepeatProgress {
   readonly last?: number | undefined;
   /** The last tick that has added an item. See `itemIdOf`. */
   readonly added?: number | undefined;
+  /** Equals `added` if the item before that one was dead. Workers of 0.15 copy it, so a flag would outlast its item. */
+  readonly afterDead?: number | undefined;
   /** The time of the repeat's index entry: usually the next tick. `never` if there is none. */
   readonly due: number;
   /** When to report the last added item, if it has blocked a tick. `never` once it has been reported. */

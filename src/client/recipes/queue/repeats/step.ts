@@ -30,6 +30,8 @@ export interface DueRepeat {
   readonly value: Item | undefined;
   /** Whether the last item that it added waits or runs. */
   readonly isBlocked: boolean;
+  /** Whether that item is dead. */
+  readonly isDead: boolean;
 }
 
 export interface StepTimes {
@@ -87,7 +89,7 @@ export function nextRepeatStep(
       const itemId = itemIdOf(id, tick);
       const plan = { name: uniqueName(now), priority: rule.priority, own: rule.own };
       then.push({ txn: transitions.addTick(layout, itemId, repeat.value.value, plan) });
-      progress = { ...progress, added: tick };
+      progress = { ...progress, added: tick, afterDead: repeat.isDead ? tick : undefined };
     }
   }
   then.push(...saveProgress(keys, id, ticks, progress, [time, stored?.due]));

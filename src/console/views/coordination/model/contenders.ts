@@ -1,20 +1,22 @@
 /**
  * @module
- * The holder and the waiters of a lock, an election or a singleton. In all three, the oldest key has the turn.
+ * The holders and the waiters of a lock, an election or a singleton. In all three, the oldest keys have the turn.
  */
 
 import type { KeyHead } from "../../../../client/api/item.ts";
 import { type Named, type Reader, readKeys } from "../../../../client/inspect/scan.ts";
 import type { KeyClient } from "../../../../client/key-client.ts";
-import { type Holder, parseHolder } from "../../../../client/support/holder.ts";
+import { type Holder, parseHolder, parseHolderLimit } from "../../../../client/support/holder.ts";
 
 export interface ListedContender extends KeyHead {
-  /** Undefined if the client did not name itself. Only the first `namedMax` of a line are certain to be read. */
+  /** Undefined if the client did not name itself. Only holders and the first `namedMax` are certain to be read. */
   readonly holder?: Holder | undefined;
+  /** Whether fewer keys precede it than its caller admits. */
+  readonly holds?: boolean;
 }
 
 export interface Contenders extends Named {
-  /** The holder, and then the waiters in the order of their turns. Empty if `isTooLong`. */
+  /** In the order of arrival. Empty if `isTooLong`. */
   readonly line: readonly ListedContender[];
   /** Whether there are more than `contendersMax` keys. They are not stored by age, so the holder is then unknown. */
   readonly isTooLong: boolean;
@@ -30,9 +32,17 @@ export const namedMax = 100;
 export async function loadContenders(reader: Reader, named: Named): Promise<Contenders | undefined> {
   const found = await loadLine(reader, named);
   if (found === undefined || found.isTooLong) return found;
-  const keys = found.line.slice(0, namedMax).map(({ key }) => key);
-  const items = await readKeys(reader, keys);
-  return { ...found, line: found.line.map((head, place) => ({ ...head, holder: parseHolder(items[place]?.value) })) };
+  const line: ListedContender[] = [];
+  do {
+    const heads = found.line.slice(line.length, line.length + namedMax);
+    const keys = heads.map(({ key }) => key);
+    const items = await readKeys(reader, keys);
+    for (const [at, head] of heads.entries()) {
+      const value = items[at]?.value;
+      line.push({ ...head, holder: parseHolder(value), holds: line.length < parseHolderLimit(value) });
+    }
+  } while (line.length < found.line.length && line.slice(-namedMax).some(({ holds }) => holds));
+  return { ...found, line: [...line, ...found.line.slice(line.length)] };
 }
 
 export async function loadElection(reader: Reader, named: Named): Promise<Contenders | undefined> {
@@ -40,7 +50,8 @@ export async function loadElection(reader: Reader, named: Named): Promise<Conten
   const leader = found?.line[0];
   if (found === undefined || leader === undefined) return found;
   const [item] = await readKeys(reader, [leader.key]);
-  return { ...found, line: found.line.map((head) => ({ ...head, holder: parseHolder(head.key) })), value: item?.value };
+  const line = found.line.map((head) => ({ ...head, holder: parseHolder(head.key), holds: head === leader }));
+  return { ...found, line, value: item?.value };
 }
 
 async function loadLine({ client, signal }: Reader, named: Named): Promise<Contenders | undefined> {
@@ -50,8 +61,8 @@ async function loadLine({ client, signal }: Reader, named: Named): Promise<Conte
   return line.length === 0 ? undefined : { ...named, line, isTooLong: false };
 }
 
-/** Deletes the key that the user saw, so it never releases a later holder. */
-export async function release(client: KeyClient, { key, createRevision }: KeyHead): Promise<void> {
+/** Deletes the key that the user saw, so it never releases a later holder. False if that key is gone. */
+export async function release(client: KeyClient, { key, createRevision }: KeyHead): Promise<boolean> {
   const isSame = { key, target: "createRevision", op: "=", operand: createRevision } as const;
-  await client.txn({ if: [isSame], then: [{ delete: { key } }] });
+  return (await client.txn({ if: [isSame], then: [{ delete: { key } }] })).succeeded;
 }

@@ -13,9 +13,11 @@ import { overdueMs } from "./schedules.ts";
 export interface ShownRepeat extends RepeatRow {
   /**
    * `blocked`: a tick has added nothing, since the last item still waits or runs. `overdue`: no worker has handled a
-   * tick. `failing`: the last item is dead. `active`: it waits or runs.
+   * tick. `active`: the last item waits or runs.
    */
-  readonly state: "idle" | "active" | "failing" | "blocked" | "overdue" | "invalid";
+  readonly state: "idle" | "active" | "blocked" | "overdue" | "invalid";
+  /** Whether the last item that has ended is dead. */
+  readonly isFailing: boolean;
   /** The id of the last item, while it waits, runs or is dead. */
   readonly itemId: string | undefined;
 }
@@ -32,17 +34,16 @@ export async function addRepeatStates(
   const then = ids.flatMap((id) => [items, dead, plans].map((folder) => ({ txn: { if: [exists(folder + id)] } })));
   const found = (await client.txn({ then }, { signal })).results?.map(hasSucceeded) ?? [];
   return rows.map((row, at) => {
-    const [hasItem, isDead, isPending] = found.slice(3 * at);
-    const item = isPending || (hasItem && !isDead) ? "active" : isDead ? "failing" : "idle";
-    return { ...row, state: stateOf(row, item), itemId: item === "idle" ? undefined : ids[at] };
+    const [hasItem = false, isDead = false, isPending = false] = found.slice(3 * at);
+    const isActive = isPending || (hasItem && !isDead);
+    const isFailing = isDead || (isActive && row.followsDead);
+    return { ...row, state: stateOf(row, isActive), isFailing, itemId: isActive || isDead ? ids[at] : undefined };
   });
 }
 
-function stateOf(
-  { cron, lastMs = 0, addedMs = 0, nextMs }: RepeatRow,
-  item: ShownRepeat["state"],
-): ShownRepeat["state"] {
+function stateOf({ cron, lastMs = 0, addedMs = 0, nextMs }: RepeatRow, isActive: boolean): ShownRepeat["state"] {
   if (cron === undefined) return "invalid";
   if (nextMs !== undefined && nextMs < Date.now() - overdueMs) return "overdue";
-  return item === "active" && lastMs > addedMs ? "blocked" : item;
+  if (!isActive) return "idle";
+  return lastMs > addedMs ? "blocked" : "active";
 }

@@ -5,7 +5,7 @@
 
 import { messageOf } from "../../../../base/errors/caught.ts";
 import { type Named, type Reader, readKeys } from "../../../../client/inspect/scan.ts";
-import { isFailing } from "../../../../client/recipes/schedule/failing.ts";
+import { isFailing, unfinishedRunOf } from "../../../../client/recipes/schedule/failing.ts";
 import {
   decodeFailedRun,
   decodeScheduleRecord,
@@ -18,19 +18,20 @@ import { type Holder, parseHolder } from "../../../../client/support/holder.ts";
 
 /** Times are in Unix milliseconds. */
 export interface Schedule extends Named {
-  readonly state: "idle" | "running" | "overdue" | "invalid";
+  readonly state: "idle" | "running" | "blocked" | "overdue" | "invalid";
   readonly cron?: string;
   readonly timezone?: string;
   /** The last tick that was claimed. */
   readonly last?: number | undefined;
+  /** Undefined while a run blocks the ticks. */
   readonly next?: number | undefined;
-  /** The first unclaimed tick, if the state is `overdue`. */
+  /** The first unclaimed tick, if the state is `overdue` or `blocked`. */
   readonly missed?: number;
-  /** The process that runs a tick, and its lease, if the state is `running`. */
+  /** The process that runs a tick, and its lease, if the state is `running` or `blocked`. */
   readonly runner?: { readonly holder: Holder | undefined; readonly lease: string | null };
-  /** The last run that failed. Later runs may have succeeded. */
+  /** The last run that failed or did not finish. Later runs may have succeeded. */
   readonly failed?: FailedRun | undefined;
-  /** Whether the last finished run failed, as in `balsa_schedule_failing`. */
+  /** Whether the last run that ended was such a run, as in `balsa_schedule_failing`. */
   readonly isFailing?: boolean;
   /** Why the state is `invalid`. */
   readonly problem?: string;
@@ -55,15 +56,17 @@ export async function loadSchedule(
     const unclaimed = ticks.after(floorOf(record));
     const next = unclaimed > nowMs ? unclaimed : ticks.after(nowMs);
     const outcome = {
-      failed: error && decodeFailedRun(error.value),
+      failed: unfinishedRunOf(record, error, running !== undefined) ?? (error && decodeFailedRun(error.value)),
       isFailing: isFailing(record, error, running !== undefined),
     };
     const known = { ...named, cron, timezone, last, ...outcome, next: Number.isFinite(next) ? next : undefined };
-    if (running !== undefined)
-      return { ...known, state: "running", runner: { holder: parseHolder(running.value), lease: running.lease } };
-    return unclaimed < nowMs - overdueMs
-      ? { ...known, state: "overdue", missed: unclaimed }
-      : { ...known, state: "idle" };
+    const isLate = unclaimed < nowMs - overdueMs;
+    if (running === undefined)
+      return isLate ? { ...known, state: "overdue", missed: unclaimed } : { ...known, state: "idle" };
+    const runner = { holder: parseHolder(running.value), lease: running.lease };
+    return isLate
+      ? { ...known, state: "blocked", runner, missed: unclaimed, next: undefined }
+      : { ...known, state: "running", runner };
   } catch (cause) {
     return { ...named, state: "invalid", problem: messageOf(cause) };
   }

@@ -1,7 +1,7 @@
 /**
  * @module
- * Pages of the items of one group or batch. Only a group's backlog has a range of its own, so a page searches a bounded
- * number of keys, and may be short or empty.
+ * Pages of the items of one group or batch. Only a group's backlog has a range of its own, so one call searches a bounded
+ * number of keys, and its page may be short or empty.
  */
 
 import { bytesOf, compareBytes } from "../../../../base/bytes.ts";
