@@ -23,9 +23,11 @@ import {
   timerFolder,
   waitingFolder,
 } from "../../base/queue-format.ts";
-import { isGroupKey, queueKeyKindOf, queuePrefixIn, signalKeyOf } from "../../base/recipe-keys.ts";
+import { isGroupKey, isPauseKey, queueKeyKindOf, queuePrefixIn, signalKeyOf } from "../../base/recipe-keys.ts";
 import type { BalsaClient } from "../../client/balsa-client.ts";
+import { internalsOf } from "../../client/internals.ts";
 import { batchProgressOf, parseBatchRecord } from "../../client/recipes/queue/batches/record.ts";
+import { readPauseEnd } from "../../client/recipes/queue/group-status.ts";
 import { type KeyLoader, type LoadedKey, latin1Key } from "./key-loader.ts";
 import { idBelow, readIdsInLines, reconcileLines } from "./queue-lines.ts";
 import { TicketCheck } from "./queue-tickets.ts";
@@ -95,6 +97,7 @@ export class QueueOrder {
       this.outdated++;
       return;
     }
+    if (queue !== undefined && isPauseKey(name)) return await this.#addPause(item);
     if (queue === undefined || stageOf(queue, name) < 0) return await this.#loader.add(item);
     this.#queue = queue;
     this.#held.push(item);
@@ -109,6 +112,15 @@ export class QueueOrder {
       // Workers need only the put, and a later restore would count this key as data.
       if (queueKeyKindOf(name) === "record") await this.#client.delete(key);
     }
+  }
+
+  /** Of the load's pause and the cluster's, the longer one stays. It is stored before the items that it holds. */
+  async #addPause(item: LoadedKey): Promise<void> {
+    const { link } = internalsOf(this.#client);
+    const end = item.ttlMs === undefined ? item.expires?.getTime() : link.clusterClock.now() + item.ttlMs;
+    const isCovered = end !== undefined && ((await readPauseEnd(link, Buffer.from(item.key).toString())) ?? 0) >= end;
+    if (isCovered) this.#loader.loaded += 1;
+    else await this.#loader.add({ ...item, modRevision: undefined });
   }
 
   #noteStep(queue: string, name: string, { value }: LoadedKey): void {

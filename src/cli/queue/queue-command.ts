@@ -123,13 +123,14 @@ function checkBatch(name: string | undefined, ids: readonly string[], { batch, s
   if (state === "done") throw new UsageError("a done item does not keep its batch; balsa queue batches counts them");
 }
 
-function checkAdd({ id, group, groupConcurrency, groupRateMax, groupRatePer, uniqueFor }: Flags): void {
+function checkAdd({ id, group, groupConcurrency, groupRate, groupRateMax, groupRatePer, uniqueFor }: Flags): void {
   if (group !== undefined && groupConcurrency === undefined)
     throw new UsageError("--group needs --group-concurrency, the number of its items that may run at once");
   if (group === undefined && groupConcurrency !== undefined) throw new UsageError("--group-concurrency needs --group");
   if ((groupRateMax === undefined) !== (groupRatePer === undefined))
     throw new UsageError("--group-rate-max and --group-rate-per need each other");
   if (group === undefined && groupRateMax !== undefined) throw new UsageError("--group-rate-max needs --group");
+  if (group === undefined && groupRate !== undefined) throw new UsageError("--group-rate needs --group");
   if (uniqueFor !== undefined && id === undefined) throw new UsageError("--unique-for needs --id");
 }
 
@@ -195,7 +196,8 @@ async function add({ reader, named, queue, flags, progress }: Target, argument: 
   const priority = numberFlag(flags, "priority");
   const [groupId, concurrency] = [textFlag(flags, "group"), numberFlag(flags, "groupConcurrency")];
   const max = numberFlag(flags, "groupRateMax");
-  const rate = max === undefined || per === undefined ? undefined : { max, per };
+  const removal = flags["groupRate"] === undefined ? undefined : null;
+  const rate = max === undefined || per === undefined ? removal : { max, per };
   const group = groupId === undefined || concurrency === undefined ? undefined : { id: groupId, concurrency, rate };
   // The item's due time needs the cluster's clock, and the command has had no response yet.
   await internalsOf(reader.client).link.checkClock();

@@ -68,6 +68,9 @@ a count of 0.`,
         "priority",
       ]),
       new Option("--group-concurrency <n>", `that limit, from 1 to ${groupConcurrencyMax}`).argParser(concurrencyOf),
+      new Option("--group-rate <null>", "remove the group's rate")
+        .choices(["null"])
+        .conflicts(["groupRateMax", "groupRatePer"]),
       new Option("--group-rate-max <n>", "how many of the group's items may start in a window").argParser(rateMaxOf),
       new Option("--group-rate-per <time>", "the length of that window, such as 1m").argParser(parseDurationFlag),
       new Option("--unique-for <time>", "with --id: add that id only once in this time, such as 3d").argParser(

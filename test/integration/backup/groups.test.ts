@@ -32,6 +32,11 @@ async function fill(client: BalsaClient) {
   await rows.addBatch("import", [...items, { value: "late", group, delay: "1h" }], { finally: last });
   await rows.add("once", { id: "once", uniqueFor: "1h" });
   await rows.remove("once");
+  const paused = client.queue("paused");
+  await paused.pause({ for: "2h" });
+  await paused.pauseGroup("timed", { for: "1h" });
+  await paused.pauseGroup("endless");
+  await paused.addMany(["timed", "endless", "endless"].map((id) => ({ value: id, group: { id, concurrency: 2 } })));
   const started: string[] = [];
   const run = async (value: string, { signal }: Job): Promise<void> => {
     started.push(value);
@@ -43,8 +48,27 @@ async function fill(client: BalsaClient) {
   return task;
 }
 
+async function expectPauses(client: BalsaClient): Promise<void> {
+  const paused = client.queue("paused");
+  const [timed, endless] = [await paused.group("timed"), await paused.group("endless")];
+  expect([await paused.isPaused(), timed?.isPaused, endless]).to.deep.equal([
+    true,
+    true,
+    { concurrency: 2, isPaused: true },
+  ]);
+  expect(Number(timed?.heldUntil) - Date.now()).to.be.within(1_800_000, 3_601_000);
+  const ran: unknown[] = [];
+  const task = paused.work((value) => void ran.push(value));
+  await paused.resume();
+  await paused.resumeGroup("endless");
+  await untilTrue("the resumed group has run", () => ran.length >= 2);
+  await task.stop();
+  expect(ran).to.deep.equal(["endless", "endless"]);
+}
+
 /** Runs the batch to its end. */
 async function expectGroupAndBatches(client: BalsaClient): Promise<void> {
+  await expectPauses(client);
   const rows = client.queue<string>("rows");
   expect(await rows.batch("import")).to.include({ total: 7, added: 7, done: 1, dead: 1, finished: false });
   const [record] = (await client.keysPage({ prefix: "balsa/queue/rows/batch/ZW1wdHk/" })).items;
@@ -137,6 +161,22 @@ describe("the groups and batches of a queue", () => {
       writeFileSync(path("made"), backupBytes([backupKey(`balsa/queue/q/${name}`, '{"rateMax":1,"ratePerMs":1}')]));
       expect((await scanBackup(path("made"), false, () => undefined)).clusterVersion).to.equal(18);
     }
+  });
+
+  it("make a restored cluster start at version 19 if one is paused, or has lost its rate", async () => {
+    for (const name of ["pause/YQ", "group/YQ"]) {
+      writeFileSync(path("made"), backupBytes([backupKey(`balsa/queue/q/${name}`, '{"noRate":true}')]));
+      expect((await scanBackup(path("made"), false, () => undefined)).clusterVersion).to.equal(19);
+    }
+  });
+
+  it("keep the longer of a loaded pause and the cluster's", async () => {
+    const paused = node.client.queue("paused");
+    await paused.pauseGroup("timed");
+    await paused.pauseGroup("endless", { for: "1h" });
+    await cli(...restoreArgs(), "--overwrite");
+    for (const id of ["timed", "endless"])
+      expect(await paused.group(id)).to.deep.equal({ concurrency: 2, isPaused: true });
   });
 
   it("survive restore --into, also if it is repeated", async () => {

@@ -151,10 +151,12 @@ describe("balsa queue", () => {
     expect(linesOf(await run("show", "groups", "good"))).to.include(pair);
   });
 
-  it("sets a group's rate", async () => {
+  it("sets and removes a group's rate", async () => {
     const flags = ["--group", "a", "--group-concurrency", "2", "--group-rate-max", "5", "--group-rate-per", "1m"];
     expect(await run("add", "rates", "1", "--id", "a", ...flags)).to.deep.equal(success("a\n"));
     expect(await node.client.getJson("balsa/queue/rates/group/YQ")).to.include({ rateMax: 5, ratePerMs: 60_000 });
+    await run("add", "rates", "2", ...flags.slice(0, 4), "--group-rate", "null");
+    expect(await node.client.queue("rates").group("a")).to.deep.equal({ concurrency: 2, isPaused: false });
   });
 
   it("adds an id only once with --unique-for, even if its item is gone", async () => {
@@ -349,6 +351,7 @@ describe("balsa queue", () => {
       "the group is empty": ["add", "q", "1", "--group", "", "--group-concurrency", "1"],
       "--group needs --group-concurrency": ["add", "q", "1", "--group", "g"],
       "--group-rate-per need each other": ["add", "q", "1", "--group-rate-max", "1"],
+      "--group-rate needs --group": ["add", "q", "1", "--group-rate", "null"],
       "--group-rate-max needs --group": ["add", "q", "1", "--group-rate-max", "1", "--group-rate-per", "1s"],
       "maximum is an integer from 1": ["add", "q", "1", "--group-rate-max", "0"],
       "--group-concurrency needs --group": ["add", "q", "1", "--group-concurrency", "1"],

@@ -76,10 +76,19 @@ export const retryAfter: string = `
   await calls.add("/busy", { id: "busy" });
   for (const header of ["120", "7", "7", "7", undefined, "Tue, 01 Jan 2030 01:00:00 GMT"]) {
     await respond("/busy", 429, header);
-    await expectPause(header === "120" || header === "7" ? Number(header) : 60);
+    await expectPause(header === "120" || header === "7" ? Number(header) : 30);
   }
   await respond("/busy", 200);
   assert.equal(await calls.get("busy"), undefined);
+
+  // The tenant's next item waits too.
+  await calls.addMany(["/first", "/second"].map((value) => ({ value, group: { id: "acme", concurrency: 1 } })));
+  await respond("/first", 429, "7");
+  await cluster.advance(6_900);
+  assert.equal(requests.length, 0);
+  await cluster.advance("1s");
+  await respond("/second", 200);
+  await respond("/first", 200);
 
   // A pending value wins.
   await calls.add("/old", { id: "edited" });

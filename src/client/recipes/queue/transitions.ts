@@ -65,6 +65,7 @@ import {
   withShortError,
   writtenAt,
 } from "./layout.ts";
+import { limitsOf } from "./options/group.ts";
 
 /** The writes that change one item, if the compares hold. */
 export interface Transition {
@@ -288,9 +289,7 @@ function putNew(layout: QueueLayout, item: NewItem, priorityDefault = 0): Operat
   const { priority = priorityDefault, isDelayed, group, uniqueUntil } = settings;
   const operations = putWaiting(layout, id, json, { name, isDelayed, priority, own: ownOf(item) });
   if (group !== undefined || batch !== undefined) {
-    const { name: groupName, concurrency, rate } = group ?? {};
-    const limits = { concurrency, rateMax: rate?.max, ratePerMs: rate?.perMs };
-    const ticket: WrittenTicket = { group: groupName, ...limits, ...batch };
+    const ticket: WrittenTicket = { ...(group && { group: group.name, ...limitsOf(group) }), ...batch };
     operations.push({ put: { key: layout.tickets + id, value: JSON.stringify(ticket), track: true } });
   }
   if (uniqueUntil !== undefined) operations.push({ put: { key: layout.unique + id, value: "", expires: uniqueUntil } });

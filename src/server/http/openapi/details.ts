@@ -139,7 +139,7 @@ that expire by then are deleted first, if the leader's clock has passed them. Wh
 A put's result has the \`lease\` that its \`ttl\` granted, and a get's result is \`null\` if the key does not
 exist. Each operation sees the changes of those before it, and no path through the branches may change a
 key twice. A put with \`"joinsLine":true\` appends a queue's item to its line, and later operations do not
-see it. One with \`"track":true\` adds an item to a group or batch.
+see it. One with \`"track":true\` adds an item to a group or batch, pauses, or sets a group's limits.
 
 A \`range\` has no cursor. Without a \`limit\`, it ends after 1000 items, and has \`"more":true\` if keys
 remain. But if the branch later deletes an overlapping range, it returns all its keys. If the response

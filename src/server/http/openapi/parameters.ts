@@ -48,6 +48,7 @@ export const parameters: Readonly<Record<string, Parameter>> = {
   orderingKey: [text, "Items with the same key run one at a time, in order; excludes delay and priority"],
   group: [text, "The id of the item's group; needs groupConcurrency, and excludes orderingKey and priority"],
   groupConcurrency: [integer, "How many of the group's items run at once, from 1 to 100"],
+  groupRate: [text, "null removes the group's rate; excludes groupRateMax and groupRatePer"],
   groupRateMax: [integer, "How many of the group's items start in a window; without it, the group's rate stays"],
   groupRatePer: [duration, "The length of that window, up to a year; it and groupRateMax need each other"],
   uniqueFor: [duration, "For this long, a further add of this id with uniqueFor changes nothing; needs id"],

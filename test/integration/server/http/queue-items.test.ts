@@ -92,13 +92,15 @@ describe("the items of a queue over HTTP", () => {
     await worker.stop();
   });
 
-  it("sets a group's rate", async () => {
+  it("sets and removes a group's rate", async () => {
     await add("rates", "?id=a&group=g&groupConcurrency=2&groupRateMax=1&groupRatePer=1h");
     await add("rates", "?id=b&group=g&groupConcurrency=2");
     const queue = node.client.queue("rates");
     const worker = queue.work(() => undefined, { keep: "1h", concurrency: 2 });
     await untilState("rates", "a", "done");
     expect([(await get("rates", "b"))["state"], await queue.count("delayed")]).to.deep.equal(["waiting", 1]);
+    await add("rates", "?id=c&group=g&groupConcurrency=2&groupRate=null");
+    for (const id of ["b", "c"]) await untilState("rates", id, "done");
     await worker.stop();
   });
 
@@ -188,6 +190,8 @@ describe("the items of a queue over HTTP", () => {
       "group=a&groupConcurrency=1&groupRateMax=1": "groupRateMax=100&groupRatePer=1m",
       "group=a&groupConcurrency=1&groupRateMax=0&groupRatePer=1s": "groupRateMax is",
       "group=a&groupConcurrency=1&groupRateMax=1&groupRatePer=0s": "groupRatePer is",
+      "group=a&groupConcurrency=1&groupRate=5": "groupRate takes only null",
+      "group=a&groupConcurrency=1&groupRate=null&groupRateMax=1": "groupRate takes only null",
       "group=&groupConcurrency=1": "group is empty",
       "group=a&groupConcurrency=101": "groupConcurrency is",
       "group=a&groupConcurrency=1&priority=1": "exclude",

@@ -56,6 +56,7 @@ describe("public methods", () => {
       ...{ addBatch: 3, batch: 1, watchBatch: 2, cancelBatch: 1, removeBatch: 1 },
       ...{ list: 2, count: 1, finished: 2, isPaused: 0, repeat: 4, unrepeat: 1, repeats: 0 },
       ...{ counts: 0, dead: 0, pause: 0, resume: 0, oldestWaitMs: 0 },
+      ...{ group: 1, updateGroup: 1, pauseGroup: 2, resumeGroup: 1 },
     });
     await expectGuards(await client.lock("a"), { release: "ends" });
     await expectGuards(await client.elect("a"), { proclaim: 1, resign: "ends" });

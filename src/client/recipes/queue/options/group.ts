@@ -16,7 +16,16 @@ export interface Group {
   /** From `parseGroupId`. */
   readonly name: string;
   readonly concurrency: number;
-  readonly rate: Rate | undefined;
+  /** Null removes the group's rate, and undefined leaves it. */
+  readonly rate: Rate | null | undefined;
+}
+
+/** A group's limits, as the node reads them from a ticket, or from the put of `updateGroup`. */
+export interface WrittenLimits {
+  readonly concurrency: number;
+  readonly rateMax: number | undefined;
+  readonly ratePerMs: number | undefined;
+  readonly noRate: true | undefined;
 }
 
 /** The form that errors suggest. */
@@ -32,7 +41,11 @@ const rejected = {
 
 /** Throws `BAD_REQUEST` for an unusable value. Null means none. */
 export function parseGroupOption(group: unknown): Group | undefined {
-  if (!isGiven(group)) return undefined;
+  return isGiven(group) ? parseGroup(group) : undefined;
+}
+
+/** Throws `BAD_REQUEST` for an unusable value. */
+export function parseGroup(group: unknown): Group {
   if (!isPlain(group)) throw badRequest(`group is ${formatValue(group)}; use ${groupUsage}`);
   checkOptions("group", group, { known: ["id", "concurrency", "rate"], rejected });
   const { id, concurrency, rate } = group;
@@ -41,8 +54,12 @@ export function parseGroupOption(group: unknown): Group | undefined {
   return {
     name: parseGroupId("group.id", id),
     concurrency: parseCountOption("group.concurrency", concurrency, groupConcurrencyMax),
-    rate: isGiven(rate) ? parseGroupRate(rate) : undefined,
+    rate: rate === null || rate === undefined ? rate : parseGroupRate(rate),
   };
+}
+
+export function limitsOf({ concurrency, rate }: Group): WrittenLimits {
+  return { concurrency, rateMax: rate?.max, ratePerMs: rate?.perMs, noRate: rate === null || undefined };
 }
 
 /** An empty id is rejected: a tenant whose id is missing must not escape its limit. */
