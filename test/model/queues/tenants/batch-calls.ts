@@ -39,6 +39,8 @@ export class BatchCalls {
   readonly #newItems: NewItems;
   /** By call, its items. */
   readonly #sent = new Map<number, readonly NewItem[]>();
+  /** The ids that `cancelBatch` was called for, until `removeBatch`. The reference learns that only later. */
+  readonly #cancelled = new Set<string>();
 
   constructor(processes: SimulatedProcesses, reference: Reference, random: Random, newItems: NewItems) {
     this.#processes = processes;
@@ -78,6 +80,7 @@ export class BatchCalls {
   async cancel(caller: SimulatedProcess, id: string): Promise<void> {
     const random = this.#random;
     const repeat = this.#repeatOf(id);
+    this.#cancelled.add(id);
     const cancel = async ({ client }: SimulatedProcess): Promise<void> => {
       await client.put(cancellingKey, id);
       const count = await client.queue(mainQueue).cancelBatch(id).catch(expectNotFound);
@@ -111,6 +114,7 @@ export class BatchCalls {
     const repeat = this.#random.below(4) < (isFinished ? 1 : 3) ? this.#repeatOf(id) : undefined;
     if (repeat !== undefined) return repeat;
     await client.queue(mainQueue).removeBatch(id);
+    this.#cancelled.delete(id);
     return { id, total: this.#random.pick([0, 1, 2, 3, 5, 5, 9]), isRejected: false };
   }
 
@@ -146,7 +150,7 @@ export class BatchCalls {
     try {
       await client.queue<Value>(mainQueue).addBatch(id, items, { finally: last });
     } catch (cause) {
-      if (hasCode(cause, "PRECONDITION_FAILED") && this.#reference.batches.get(id)?.isCancelled) return;
+      if (hasCode(cause, "PRECONDITION_FAILED") && this.#cancelled.has(id)) return;
       if (!hasCode(cause, "BAD_REQUEST")) throw cause;
       hasFailed = true;
     }
