@@ -41,6 +41,7 @@ describe("a batch", () => {
     await stage.queue.clear("waiting");
     const counts = { total: 7, done: 2, dead: 1, removed: 4 };
     expect(await progress()).to.deep.equal({ ...counts, added: 7, finished: true });
+    runs[3]?.finish();
     expect(await drain(stage, "last")).to.deep.equal([["end", { id: "b", ...counts }]]);
     expect(runs.filter(({ job }) => "batch" in job)).to.deep.equal([]);
     for (const { finish } of runs) finish();
