@@ -15,8 +15,8 @@ import { limitsOf, parseGroup, parseGroupId } from "./options/group.ts";
 import type { QueueContext } from "./orphans.ts";
 import { pauseKeyOf } from "./pauses.ts";
 
-/** The result of `queue.group`. An alias, so that a program's declarations can inline it. */
-export type GroupStatus = {
+/** The result of `queue.group`. */
+export interface GroupStatus {
   /** Absent for an idle group, as is `rate`. */
   readonly concurrency?: number;
   /** `per` is a whole number with one unit, as `"1m"`. */
@@ -25,7 +25,7 @@ export type GroupStatus = {
   readonly isPaused: boolean;
   /** The end of a timed pause, or an estimate of a full window's end: the later one. Absent in a pause without an end. */
   readonly heldUntil?: Date;
-};
+}
 
 /** Largest first. */
 const units = [

@@ -14,14 +14,14 @@ import type { QueueLayout } from "./layout.ts";
 import { parseGroupId } from "./options/group.ts";
 import type { QueueContext } from "./orphans.ts";
 
-/** An alias, so that a program's declarations can inline it. */
-export type OptionsOfPause = {
+/** The options of `pause` and `pauseGroup`. */
+export interface PauseOptions {
   /** The pause ends by itself after this long, as `"30s"`, up to a year. Default: it lasts until it is resumed. */
   readonly for?: Duration | undefined;
-};
+}
 
 /** As a callback, `pause` may get anything in place of its options. */
-export function isPauseOptions(first: unknown): first is OptionsOfPause {
+export function isPauseOptions(first: unknown): first is PauseOptions {
   return isPlain(first) && "for" in first;
 }
 
@@ -32,11 +32,7 @@ export async function pauseQueue({ client, layout }: QueueContext, first: unknow
   else await client.txn({ then: [pausing(layout.paused, forMs)] });
 }
 
-export async function pauseGroup(
-  { client, layout }: QueueContext,
-  id: unknown,
-  options?: OptionsOfPause,
-): Promise<void> {
+export async function pauseGroup({ client, layout }: QueueContext, id: unknown, options?: PauseOptions): Promise<void> {
   await client.txn({ then: [pausing(pauseKeyOf(layout, id), parsePauseOptions("pauseGroup", options))] });
 }
 
@@ -51,7 +47,7 @@ export function pauseKeyOf({ prefix }: QueueLayout, id: unknown): string {
   return prefix + pauseFolder + parseGroupId("the id", id);
 }
 
-function parsePauseOptions(call: string, options: OptionsOfPause | undefined): number | undefined {
+function parsePauseOptions(call: string, options: PauseOptions | undefined): number | undefined {
   checkOptions(call, options, { known: ["for"] });
   return options?.for === undefined ? undefined : parseDurationOption("for", options.for, 0);
 }
