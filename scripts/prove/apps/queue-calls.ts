@@ -20,5 +20,5 @@ export async function isEmpty(queue: Queue<unknown>, states: readonly (keyof Que
 export async function lastingKeys(client: BalsaClient, prefix: string): Promise<string[]> {
   const { items } = await client.keysPage({ prefix });
   const names = items.map(({ key }) => textOf(key).slice(prefix.length));
-  return names.filter((name) => !/^(?:cancelled|index\/worker)\//.test(name));
+  return names.filter((name) => !/^(?:cancelled|index\/stopping|index\/worker)\//.test(name));
 }
