@@ -148,18 +148,32 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The wait in the queue {{ $labels.queue }} keeps growing. Look for a hung job, or add workers."
-      # Fires when items have been held back for 30 minutes, and their number has not fallen. The console's "Held back
-      # by" says why. Look for a hung job or a paused group, or raise the limits. Raise `for` if groups have daily rates.
+      # Fires when items have waited for their turn in a line or group for 30 minutes, and their number has not fallen.
+      # A pause or a full rate does not count. `balsa queue show NAME ID` says why. Look for a hung job, or raise limits.
       - alert: BalsaQueueItemsHeldBack
         expr: |
-          max by (job, queue) (last_over_time(balsa_queue_held_back_items[3m])) > 0
-            unless max by (job, queue) (last_over_time(balsa_queue_held_back_items[3m]))
-              < max by (job, queue) (last_over_time(balsa_queue_held_back_items[3m] offset 5m))
+          max by (job, queue) (last_over_time(balsa_queue_held_back_items{reason="turn"}[3m])) > 0
+            unless max by (job, queue) (last_over_time(balsa_queue_held_back_items{reason="turn"}[3m]))
+              < max by (job, queue) (last_over_time(balsa_queue_held_back_items{reason="turn"}[3m] offset 5m))
             unless max by (job, queue) (last_over_time(balsa_queue_paused[3m])) == 1
         for: 30m
         labels: { severity: warning }
         annotations:
           summary: "Items of the queue {{ $labels.queue }} stay held back. Look for a hung job, or raise their limits."
+      # Fires when items have waited for a day in a queue that has a pause without an end, of its own or of a group.
+      # `balsa queue pauses NAME` lists the groups. A pause with `--for` raises no alert.
+      - alert: BalsaQueuePauseForgotten
+        expr: |
+          max by (job, queue) (last_over_time(balsa_queue_endless_pauses[3m])) > 0
+            and (
+              max by (job, queue) (last_over_time(balsa_queue_held_back_items{reason="pause"}[3m])) > 0
+                or max by (job, queue) (last_over_time(balsa_queue_paused[3m]))
+                  * max by (job, queue) (last_over_time(balsa_queue_items{state="waiting"}[3m])) > 0
+            )
+        for: 1d
+        labels: { severity: warning }
+        annotations:
+          summary: "The queue {{ $labels.queue }} or one of its groups has been paused for a day. Resume it, if that was forgotten."
       # Fires when a queue has had at least one blocked line for 15 minutes. `balsa queue ls NAME --state waiting` shows
       # the failed items. Fix the cause, and run `balsa queue retry NAME ID --now` for each front.
       - alert: BalsaQueueLineBlocked

@@ -5,7 +5,7 @@
  */
 
 import { decodeUtf8, textOf } from "../../base/bytes.ts";
-import { batchFolder, deadFolder, endOfFolder, leadFolder, waitingFolder } from "../../base/queue-format.ts";
+import { batchFolder, deadFolder, leadFolder, waitingFolder } from "../../base/queue-format.ts";
 import { folderBelow } from "../../client/inspect/key-bytes.ts";
 import { queueFigures } from "../../client/inspect/queue-figures.ts";
 import type { Named } from "../../client/inspect/scan.ts";
@@ -20,6 +20,7 @@ import { keyName } from "../../kv/rows/keys.ts";
 import { recountRowsOf } from "../../kv/state-view.ts";
 import { isInRange } from "../../kv/transaction.ts";
 import { countRunningFronts, type FailedFronts, FrontChanges, findFailedFronts } from "./blocked-lines.ts";
+import { type HeldGroups, HoldChanges, isEndlessPause, readHeldGroups } from "./held-groups.ts";
 import { findOpenBatches, type OpenBatches, oldestTimeOf, updateOpenBatches } from "./open-batches.ts";
 import { type PacedReader, rangeBelow } from "./paced-reader.ts";
 
@@ -43,6 +44,9 @@ export interface QueueReading extends Named {
   readonly blockedLines: number;
   readonly workers: number;
   readonly isPaused: boolean;
+  readonly heldGroups: HeldGroups;
+  /** The pauses without an end, of the queue and of its groups. */
+  readonly endlessPauses: number;
 }
 
 export interface QueueReadings {
@@ -56,6 +60,7 @@ interface QueueChanges {
   /** The new key counts. */
   readonly keys: KeyCounts;
   readonly fronts: FrontChanges;
+  readonly holds: HoldChanges;
   /** The unfinished batches of the last reading, and the keys of batches that have changed since. */
   readonly openBatches: OpenBatches;
   readonly batchKeys: Set<string>;
@@ -90,12 +95,13 @@ export async function readQueues(reader: PacedReader, limit: number, previous?: 
 
 async function readQueue(reader: PacedReader, named: Named, changes: QueueChanges | undefined): Promise<QueueReading> {
   const layout = new QueueLayout(named.prefix);
+  const heldGroups = await readHeldGroups(reader, layout, changes?.holds);
   const keys = changes?.keys ?? {
     waiting: await reader.count(layout.waiting),
     dead: await reader.count(layout.dead),
     leads: await reader.count(layout.leads),
     batches: await reader.count(named.prefix + batchFolder),
-    heldBack: await countHeldBack(reader, layout),
+    heldBack: (await reader.count(layout.behind)) + heldGroups.parked.size,
   };
   const workers = new Set((await reader.list(layout.workers)).map(({ key }) => textOf(key)));
   const isAlive = (key: string): boolean => workers.has(key);
@@ -108,25 +114,18 @@ async function readQueue(reader: PacedReader, named: Named, changes: QueueChange
     readFirst: async ({ start, end }) => (keys.waiting === 0 ? undefined : reader.firstKey(start, end)),
   });
   const isPaused = (await reader.get(layout.paused)) !== undefined;
+  const endlessPauses = heldGroups.endlessPauses + Number(isPaused && (await isEndlessPause(reader, layout.paused)));
+  const holds = { isPaused, heldGroups, endlessPauses };
   const repeatTick = await readRepeatTick(reader, layout);
   const openBatches = await (changes === undefined
     ? findOpenBatches(reader, named.prefix)
     : updateOpenBatches(reader, changes.openBatches, changes.batchKeys));
   const times = { dueTime, repeatTick, batchTime: oldestTimeOf(openBatches) };
-  const figures = { ...named, ...times, layout, keys, counts, openBatches, workers: workers.size, isPaused };
+  const figures = { ...named, ...times, ...holds, layout, keys, counts, openBatches, workers: workers.size };
   if (keys.leads === 0) return { ...figures, failedFronts: new Set(), blockedLines: 0 };
   const failedFronts = await (changes?.fronts.apply(reader) ?? findFailedFronts(reader, layout));
   const blockedLines = failedFronts.size + (await countRunningFronts(reader, layout, running, isAlive));
   return { ...figures, failedFronts, blockedLines };
-}
-
-/** Only a queue with groups has such keys among the other waiting ones. */
-async function countHeldBack(reader: PacedReader, layout: QueueLayout): Promise<number> {
-  let count = await reader.count(layout.behind);
-  if ((await reader.firstKey(layout.groups, endOfFolder(layout.groups))) === undefined) return count;
-  for await (const { key } of reader.recordsBetween(layout.waiting, layout.behind))
-    if (isHeldBack(layout, textOf(key))) count += 1;
-  return count;
 }
 
 /** Undefined if the history no longer has the changes, or if counting again is cheaper. */
@@ -148,6 +147,7 @@ async function changesSince(reader: PacedReader, { revision, byPrefix }: QueueRe
     const changed = changes.queues.get(queue) ?? {
       keys: { ...queue.keys },
       fronts: new FrontChanges(queue.layout, queue.failedFronts),
+      holds: new HoldChanges(queue.layout, queue.heldGroups),
       openBatches: queue.openBatches,
       batchKeys: new Set<string>(),
     };
@@ -155,7 +155,10 @@ async function changesSince(reader: PacedReader, { revision, byPrefix }: QueueRe
     const name = keyName(key);
     const state = countedStates.find((each) => name.startsWith(countedFolders[each], queue.prefix.length));
     if (state !== undefined) changed.keys[state] += growth;
-    if (state === "waiting" && isHeldBack(queue.layout, name)) changed.keys.heldBack += growth;
+    if (state === "waiting" && isHeldBack(queue.layout, name)) {
+      changed.keys.heldBack += growth;
+      changed.holds.add(name, growth);
+    }
     if (state === "batches") changed.batchKeys.add(name);
     changed.fronts.add(key, name, growth);
   });

@@ -38,6 +38,11 @@ interface Reading {
   readonly schedules: ScheduleReadings;
 }
 
+function heldBackOf({ name, keys, heldGroups: { items } }: QueueReading): Sample[] {
+  const counts = { turn: keys.heldBack - items.pause - items.rate, ...items };
+  return Object.entries(counts).map(([reason, value]) => ({ labels: { queue: name, reason }, value }));
+}
+
 export class RecipeMetrics {
   readonly #clock: ServerClock;
   #reading: Reading | undefined;
@@ -72,7 +77,9 @@ export class RecipeMetrics {
       })),
     );
     const waits = byQueue(({ dueTime }) => secondsSince(dueTime));
-    const heldBack = byQueue(({ keys }) => keys.heldBack);
+    const heldBack = queues.flatMap(heldBackOf);
+    const pausedGroups = byQueue(({ heldGroups }) => heldGroups.pausedGroups);
+    const endless = byQueue(({ endlessPauses }) => endlessPauses);
     const blocked = byQueue(({ blockedLines }) => blockedLines);
     const workers = byQueue((queue) => queue.workers);
     const paused = byQueue(({ isPaused }) => Number(isPaused));
@@ -84,10 +91,16 @@ export class RecipeMetrics {
     return [
       gauge("balsa_queue_items", "Items of the queue in that state; waiting includes delayed items", items),
       gauge("balsa_queue_oldest_wait_seconds", "How long the item that has been due longest has waited", waits),
-      gauge("balsa_queue_held_back_items", "Waiting items that their line or their group holds back", heldBack),
+      gauge(
+        "balsa_queue_held_back_items",
+        "Waiting items that their line or their group holds back, by reason",
+        heldBack,
+      ),
       gauge("balsa_queue_blocked_lines", "Lines whose front has failed at least once", blocked),
       gauge("balsa_queue_workers", "Live workers of the queue", workers),
       gauge("balsa_queue_paused", "1 while the queue is paused", paused),
+      gauge("balsa_queue_paused_groups", "Paused groups of the queue", pausedGroups),
+      gauge("balsa_queue_endless_pauses", "Pauses without an end, of the queue and of its groups", endless),
       gauge("balsa_queue_repeat_overdue_seconds", "How long a repeat has lacked the item of a due tick", repeats),
       gauge("balsa_queue_oldest_batch_seconds", "The age of the oldest unfinished batch", batches),
       gauge("balsa_schedule_overdue_seconds", "How long the next tick has been due without a claim", overdue),

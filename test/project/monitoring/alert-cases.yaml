@@ -493,16 +493,20 @@ tests:
       - { eval_time: 29m, alertname: BalsaRecipesOmitted, exp_alerts: [] }
   - interval: 1m
     input_series:
-      - series: 'balsa_queue_held_back_items{job="balsa",queue="stuck",instance="n1"}'
+      - series: 'balsa_queue_held_back_items{job="balsa",reason="turn",queue="stuck",instance="n1"}'
         values: 3000x20 stale
-      - series: 'balsa_queue_held_back_items{job="balsa",queue="stuck",instance="n2"}'
+      - series: 'balsa_queue_held_back_items{job="balsa",reason="turn",queue="stuck",instance="n2"}'
         values: _x23 3000x10 0x9
-      - series: 'balsa_queue_held_back_items{job="balsa",queue="draining",instance="n1"}'
+      - series: 'balsa_queue_held_back_items{job="balsa",reason="turn",queue="draining",instance="n1"}'
         values: 3000-10x40
-      - series: 'balsa_queue_held_back_items{job="balsa",queue="paused",instance="n1"}'
+      - series: 'balsa_queue_held_back_items{job="balsa",reason="turn",queue="paused",instance="n1"}'
         values: 3000x40
       - series: 'balsa_queue_paused{job="balsa",queue="paused",instance="n1"}'
         values: 1x40
+      - series: 'balsa_queue_held_back_items{job="balsa",reason="pause",queue="tenants"}'
+        values: 3000x40
+      - series: 'balsa_queue_held_back_items{job="balsa",reason="rate",queue="tenants"}'
+        values: 3000x40
     alert_rule_test:
       - { eval_time: 29m, alertname: BalsaQueueItemsHeldBack, exp_alerts: [] }
       - eval_time: 31m
@@ -512,6 +516,39 @@ tests:
             exp_annotations:
               summary: "Items of the queue stuck stay held back. Look for a hung job, or raise their limits."
       - { eval_time: 36m, alertname: BalsaQueueItemsHeldBack, exp_alerts: [] }
+  - interval: 2m
+    input_series:
+      - series: 'balsa_queue_endless_pauses{job="balsa",queue="group"}'
+        values: 1x730
+      - series: 'balsa_queue_held_back_items{job="balsa",reason="pause",queue="group"}'
+        values: 5x730
+      - series: 'balsa_queue_endless_pauses{job="balsa",queue="whole"}'
+        values: 1x730
+      - series: 'balsa_queue_paused{job="balsa",queue="whole"}'
+        values: 1x730
+      - series: 'balsa_queue_items{job="balsa",state="waiting",queue="whole"}'
+        values: 5x730
+      - series: 'balsa_queue_endless_pauses{job="balsa",queue="timed"}'
+        values: 0x730
+      - series: 'balsa_queue_held_back_items{job="balsa",reason="pause",queue="timed"}'
+        values: 5x730
+      - series: 'balsa_queue_endless_pauses{job="balsa",queue="idle"}'
+        values: 1x730
+      - series: 'balsa_queue_paused{job="balsa",queue="idle"}'
+        values: 0x730
+      - series: 'balsa_queue_items{job="balsa",state="waiting",queue="idle"}'
+        values: 5x730
+    alert_rule_test:
+      - { eval_time: 23h, alertname: BalsaQueuePauseForgotten, exp_alerts: [] }
+      - eval_time: 24h10m
+        alertname: BalsaQueuePauseForgotten
+        exp_alerts:
+          - exp_labels: { job: balsa, severity: warning, queue: group }
+            exp_annotations:
+              summary: "The queue group or one of its groups has been paused for a day. Resume it, if that was forgotten."
+          - exp_labels: { job: balsa, severity: warning, queue: whole }
+            exp_annotations:
+              summary: "The queue whole or one of its groups has been paused for a day. Resume it, if that was forgotten."
   - interval: 1m
     input_series:
       - series: 'balsa_queue_blocked_lines{job="balsa",queue="hooks",instance="n1"}'

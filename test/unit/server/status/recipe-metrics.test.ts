@@ -120,18 +120,42 @@ describe("the metrics of queues and schedules", () => {
     expect((await scrape())[wait]).to.equal(15);
   });
 
-  it("count the items that wait for their line, or their group's places or rate", async () => {
-    const series = 'queue_held_back_items{queue="a"}';
+  it("count the items that wait for their turn, or their group's rate or pause", async () => {
     const queue = client.queue("a");
+    const expectHeld = async (turn: number, rate: number, pause: number, groups = 0, endless = 0): Promise<void> => {
+      const expected = {
+        ...Object.fromEntries(
+          Object.entries({ turn, rate, pause }).map(([reason, count]) => [
+            `queue_held_back_items{queue="a",reason="${reason}"}`,
+            count,
+          ]),
+        ),
+        'queue_paused_groups{queue="a"}': groups,
+        'queue_endless_pauses{queue="a"}': endless,
+      };
+      expect(await scrape(), "from the changes").to.include(expected);
+      metrics = new RecipeMetrics(clock);
+      expect(await scrape(0), "from the keys").to.include(expected);
+    };
     await queue.add(0, { delay: "1h" });
-    expect((await scrape())[series]).to.equal(0);
+    await expectHeld(0, 0, 0);
     const rated = { id: "rated", concurrency: 5, rate: { max: 1, per: "1h" } } as const;
     for (const options of [{ orderingKey: "k" }, { group: { id: "narrow", concurrency: 1 } }, { group: rated }])
       await queue.addMany([1, 2, 3].map((value) => ({ value, ...options })));
     queue.work(hang, { ...quiet, concurrency: 9 });
-    expect((await scrape())[series]).to.equal(6);
-    metrics = new RecipeMetrics(clock);
-    expect((await scrape())[series]).to.equal(6);
+    await expectHeld(4, 2, 0);
+    await queue.add(4, { group: rated });
+    await queue.pauseGroup("narrow");
+    await expectHeld(2, 3, 2, 1, 1);
+    await queue.pauseGroup("rated", { for: "15s" });
+    await queue.pause({ for: "15s" });
+    await expectHeld(2, 0, 5, 2, 1);
+    expect(samples()).to.include({ 'queue_paused{queue="a"}': 1 });
+    await queue.resumeGroup("narrow");
+    await expectHeld(4, 3, 0);
+    expect(samples()).to.include({ 'queue_paused{queue="a"}': 0 });
+    await queue.pause();
+    await expectHeld(4, 3, 0, 0, 1);
   });
 
   it("count the items behind the front of a line as waiting, but not as due", async () => {
@@ -449,7 +473,7 @@ describe("the metrics of queues and schedules", () => {
       await client.put(`balsa/schedule/s${at}/state`, record);
     }
     expect(await scrape()).to.include({ recipes_omitted: 4 });
-    expect(Object.keys(samples())).to.have.length(200 * 12 + 1);
+    expect(Object.keys(samples())).to.have.length(200 * 16 + 1);
   });
 
   it("tolerate keys and values that no recipe wrote", async () => {
