@@ -1,6 +1,6 @@
 /**
  * @module
- * `balsa queue ls|show|add|retry|remove|cancel|clear|batches|repeats|unrepeat|pause|resume`.
+ * `balsa queue ls|show|add|retry|remove|cancel|clear|batches|repeats|unrepeat|pause|resume|pauses|group`.
  */
 
 import { bytesOf } from "../../base/bytes.ts";
@@ -8,12 +8,14 @@ import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { nearest } from "../../base/errors/nearest.ts";
 import { parseJsonText } from "../../base/json/parse.ts";
 import { hasInexactInteger } from "../../base/json/scan.ts";
+import { isParked } from "../../base/queue-format.ts";
 import { decodeText } from "../../base/text/decode.ts";
 import type { BalsaClient } from "../../client/balsa-client.ts";
+import { describeHold, loadLimits } from "../../client/inspect/holds.ts";
 import { loadItem } from "../../client/inspect/item.ts";
 import { loadQueue, retryAll } from "../../client/inspect/queues.ts";
 import { loadNamed, type Named, namedOf, nameRoots, type Reader } from "../../client/inspect/scan.ts";
-import { internalsOf } from "../../client/internals.ts";
+import { clockOf, internalsOf } from "../../client/internals.ts";
 import type { Queue } from "../../client/recipes/queue/queue-types.ts";
 import type { ClearedState } from "../../client/recipes/queue/removal.ts";
 import { isStdin } from "../args/file-name.ts";
@@ -23,8 +25,15 @@ import { numberFlag, outputOf, printNotice, readStdin, textFlag, withClient } fr
 import { printDone, printResult } from "../io/print.ts";
 import type { ProgressText } from "../io/progress.ts";
 import { escapeLine } from "../io/terminal.ts";
-import { listBatches, listQueues, printItemList, printRepeatList } from "./queue-listing.ts";
-import { printItem, printQueue } from "./queue-print.ts";
+import {
+  listBatches,
+  listPauses,
+  listQueues,
+  loadTimedQueue,
+  printItemList,
+  printRepeatList,
+} from "./queue-listing.ts";
+import { printGroup, printItem, printQueue } from "./queue-print.ts";
 
 export type QueueCommandName =
   | "ls"
@@ -38,7 +47,9 @@ export type QueueCommandName =
   | "repeats"
   | "unrepeat"
   | "pause"
-  | "resume";
+  | "resume"
+  | "pauses"
+  | "group";
 
 type Verb = "retried" | "removed" | "cancelled";
 
@@ -59,7 +70,9 @@ export async function runQueueCommand(
 ): Promise<number> {
   checkUsage(command, args, flags);
   const [name, ...rest] = args;
-  return await withClient(flags, !["ls", "show", "batches", "repeats"].includes(command), async (client, progress) => {
+  const isRead = ["ls", "show", "batches", "repeats", "pauses"].includes(command);
+  const isWrite = command === "group" ? flags["concurrency"] !== undefined : !isRead;
+  return await withClient(flags, isWrite, async (client, progress) => {
     if (name === undefined) return await listQueues(await readerOfNames(client), flags);
     const reader = readerOf(client);
     const target = { reader, named: namedOf("queue", name), queue: client.queue(name), flags, progress };
@@ -89,9 +102,11 @@ export async function runQueueCommand(
         return await changeEach(target, "removed", rest, unrepeat, "repeat");
       case "pause":
       case "resume":
-        await target.queue[command]();
-        printDone(outputOf(flags), { queue: name });
-        return 0;
+        return await changePause(target, command);
+      case "pauses":
+        return await listPauses(reader, target.named, flags);
+      case "group":
+        return await updateAndShowGroup(target, rest[0] ?? "");
     }
   });
 }
@@ -104,6 +119,7 @@ function checkUsage(command: QueueCommandName, [name, ...rest]: readonly string[
   if (flags["orderingKey"] === "") throw new UsageError("the ordering key is empty");
   if (flags["group"] === "") throw new UsageError("the group is empty");
   if (command === "add") checkAdd(flags);
+  if (command === "group") checkLimits(flags);
   if (name === undefined && flags["state"] !== undefined)
     throw new UsageError("--state needs a queue: balsa queue ls <queue> --state <state>");
   if (name === undefined && flags["orderingKey"] !== undefined)
@@ -132,6 +148,13 @@ function checkAdd({ id, group, groupConcurrency, groupRate, groupRateMax, groupR
   if (group === undefined && groupRateMax !== undefined) throw new UsageError("--group-rate-max needs --group");
   if (group === undefined && groupRate !== undefined) throw new UsageError("--group-rate needs --group");
   if (uniqueFor !== undefined && id === undefined) throw new UsageError("--unique-for needs --id");
+}
+
+function checkLimits({ concurrency, rate, rateMax, ratePer }: Flags): void {
+  if ((rateMax === undefined) !== (ratePer === undefined))
+    throw new UsageError("--rate-max and --rate-per need each other");
+  if (concurrency === undefined && (rate ?? rateMax) !== undefined)
+    throw new UsageError("a change of the rate needs --concurrency too");
 }
 
 function checkRetry(rest: readonly string[], flags: Flags): void {
@@ -171,7 +194,7 @@ async function reportUnknownQueue(client: BalsaClient, name: string): Promise<nu
 }
 
 async function showQueue({ reader, named, queue, flags }: Target): Promise<number> {
-  const loaded = await loadQueue(reader, named);
+  const loaded = await loadTimedQueue(reader, named);
   const { waiting, running, dead } = await queue.counts();
   const exact = (count: number) => ({ count, isCut: false });
   printQueue(flags, { ...loaded, waiting: exact(waiting), running: exact(running), dead: exact(dead) });
@@ -179,25 +202,70 @@ async function showQueue({ reader, named, queue, flags }: Target): Promise<numbe
 }
 
 async function showItem({ reader, named, queue, flags }: Target, id: string): Promise<number> {
+  const { link } = internalsOf(reader.client);
   const item = await queue.get(id);
-  if (item === undefined) printNotice(`the item ${JSON.stringify(id)} does not exist`);
-  else printItem(flags, id, item, item.error === undefined ? undefined : (await loadItem(reader, named, id))?.stack);
-  return item === undefined ? 1 : 0;
+  if (item === undefined) {
+    printNotice(`the item ${JSON.stringify(id)} does not exist`);
+    return 1;
+  }
+  const isWaiting = item.state === "waiting";
+  const details = isWaiting || item.error !== undefined ? await loadItem(reader, named, id) : undefined;
+  const summary = isWaiting ? await loadTimedQueue(reader, named) : undefined;
+  const row = details?.row ?? summary?.unqueued.find((each) => each.id === id);
+  if (summary === undefined || row === undefined) {
+    printItem(flags, id, item, details?.stack);
+    return 0;
+  }
+  const limits = await loadLimits(reader, link, named, [row]);
+  const heldBackBy = describeHold(summary, limits, row, clockOf(reader.client).now());
+  // The time of a parked item is not its own, and may be a year away.
+  const { at: _, ...timeless } = item;
+  printItem(flags, id, { ...(isParked(row.key) ? timeless : item), heldBackBy }, details?.stack);
+  return 0;
+}
+
+async function changePause({ named, queue, flags }: Target, command: "pause" | "resume"): Promise<number> {
+  const group = textFlag(flags, "group");
+  const options = { for: durationFlag(flags, "for") };
+  if (command === "pause") await (group === undefined ? queue.pause(options) : queue.pauseGroup(group, options));
+  else await (group === undefined ? queue.resume() : queue.resumeGroup(group));
+  printDone(outputOf(flags), { queue: named.name, ...(group !== undefined && { group }) });
+  return 0;
+}
+
+async function updateAndShowGroup({ queue, flags }: Target, id: string): Promise<number> {
+  const concurrency = numberFlag(flags, "concurrency");
+  const idle = `the group ${JSON.stringify(id)} has no due or running items, and no open window`;
+  if (concurrency !== undefined && !(await queue.updateGroup({ id, concurrency, rate: rateIn(flags, "rate") }))) {
+    printNotice(`nothing was changed: ${idle}; its next add sets its limits`);
+    return 1;
+  }
+  const status = await queue.group(id);
+  if (status === undefined) printNotice(idle);
+  else printGroup(flags, id, status);
+  return status === undefined && concurrency === undefined ? 1 : 0;
+}
+
+function durationFlag(flags: Flags, name: string): string | undefined {
+  const ms = numberFlag(flags, name);
+  return ms === undefined ? undefined : `${ms}ms`;
+}
+
+/** From the flag `name`, which removes the rate, or from the two that start with it. */
+function rateIn(flags: Flags, name: "rate" | "groupRate"): { max: number; per: string } | null | undefined {
+  const [max, per] = [numberFlag(flags, `${name}Max`), durationFlag(flags, `${name}Per`)];
+  if (max !== undefined && per !== undefined) return { max, per };
+  return flags[name] === undefined ? undefined : null;
 }
 
 async function add({ reader, named, queue, flags, progress }: Target, argument: string | undefined): Promise<number> {
   const value = await readItemValue(argument, progress);
-  const [delay, uniqueFor, per] = ["delay", "uniqueFor", "groupRatePer"].map((name) => {
-    const ms = numberFlag(flags, name);
-    return ms === undefined ? undefined : (`${ms}ms` as const);
-  });
+  const [delay, uniqueFor] = [durationFlag(flags, "delay"), durationFlag(flags, "uniqueFor")];
   const id = textFlag(flags, "id");
   const orderingKey = textFlag(flags, "orderingKey");
   const priority = numberFlag(flags, "priority");
   const [groupId, concurrency] = [textFlag(flags, "group"), numberFlag(flags, "groupConcurrency")];
-  const max = numberFlag(flags, "groupRateMax");
-  const removal = flags["groupRate"] === undefined ? undefined : null;
-  const rate = max === undefined || per === undefined ? removal : { max, per };
+  const rate = rateIn(flags, "groupRate");
   const group = groupId === undefined || concurrency === undefined ? undefined : { id: groupId, concurrency, rate };
   // The item's due time needs the cluster's clock, and the command has had no response yet.
   await internalsOf(reader.client).link.checkClock();

@@ -1,10 +1,13 @@
 /**
  * @module
- * `balsa queue ls`, `batches` and `repeats`: reads their rows page by page, up to `--limit`.
+ * `balsa queue ls`, `batches`, `pauses` and `repeats`: reads their rows page by page, up to `--limit`.
  */
 
 import { assert } from "../../base/errors/assert.ts";
+import { isParked } from "../../base/queue-format.ts";
 import { type BatchRow, loadBatches } from "../../client/inspect/batches.ts";
+import { loadPausedGroups } from "../../client/inspect/holds.ts";
+import { addPauseEnd, type GroupPause, loadGroupPauses, type TimedQueue } from "../../client/inspect/pauses.ts";
 import {
   addBatchIds,
   addDoneFields,
@@ -21,7 +24,7 @@ import {
 import { loadRepeats } from "../../client/inspect/repeats.ts";
 import { loadNamed, type Named, type PageRequest, type Reader, type RowPage } from "../../client/inspect/scan.ts";
 import { ValueStarts } from "../../client/inspect/value-starts.ts";
-import { clockOf } from "../../client/internals.ts";
+import { clockOf, internalsOf } from "../../client/internals.ts";
 import { contextOfQueue } from "../../client/recipes/queue/adding/add-operation.ts";
 import { waitingKeyPages } from "../../client/recipes/queue/listing/waiting-keys.ts";
 import type { Flags } from "../args/resolve.ts";
@@ -30,6 +33,7 @@ import {
   batchFormat,
   itemFormat,
   type PrintedItem,
+  pauseFormat,
   printedBytesMax,
   printPages,
   queueFormat,
@@ -40,11 +44,18 @@ const pageSize = 100;
 const states = ["dead", "running", "waiting", "done"] as const;
 
 type Pages<Row> = AsyncIterable<readonly Row[]>;
+type PausableRow = WaitingRow & { readonly groupPaused?: true };
 type Selection = Pick<ItemRow, "orderingKey" | "group">;
+
+export async function loadTimedQueue(reader: Reader, named: Named): Promise<TimedQueue> {
+  return await addPauseEnd(internalsOf(reader.client).link, await loadQueue(reader, named));
+}
 
 export async function listQueues(reader: Reader, flags: Flags): Promise<number> {
   const notices: string[] = [];
-  const pages = pagesOf(textFlag(flags, "prefix") ?? "", (request) => loadNamed(reader, "queue", request, loadQueue));
+  const pages = pagesOf(textFlag(flags, "prefix") ?? "", (request) =>
+    loadNamed(reader, "queue", request, loadTimedQueue),
+  );
   await printPages(flags, queueFormat, upToLimit(pages, flags, "queues", notices), notices);
   return 0;
 }
@@ -90,6 +101,15 @@ export async function listBatches(reader: Reader, named: Named, flags: Flags): P
       yield rows.filter(({ finished }) => !finished || flags["unfinished"] !== true);
   }
   await printPages(flags, batchFormat, upToLimit(selected(), flags, "batches", notices), notices);
+  return 0;
+}
+
+export async function listPauses({ client }: Reader, named: Named, flags: Flags): Promise<number> {
+  const notices: string[] = [];
+  async function* pages(): Pages<GroupPause> {
+    yield await loadGroupPauses(internalsOf(client).link, named, (numberFlag(flags, "limit") ?? pageSize) + 1);
+  }
+  await printPages(flags, pauseFormat, upToLimit(pages(), flags, "paused groups", notices), notices);
   return 0;
 }
 
@@ -139,10 +159,7 @@ async function* itemPages(
       return yield* itemsOf(queue.held, [], ({ attempt, holder }) => ({ attempts: attempt, ...holder }));
     case "waiting": {
       const pages = waitingPages(reader, queue, prefix, selection);
-      return yield* itemsOf(queue.unqueued, pages, ({ attempts, priority, dueMs, error, isPending, isBehind }) => {
-        const due = dueMs > clockOf(reader.client).now() ? new Date(dueMs).toJSON() : undefined;
-        return { attempts, priority, due, error, change: isPending, behind: isBehind };
-      });
+      return yield* itemsOf<PausableRow>(queue.unqueued, pages, (row) => detailsOfWaiting(reader, row));
     }
     case "done": {
       const pages = pagesOf(prefix, (request) => loadDone(reader, queue, request));
@@ -151,17 +168,28 @@ async function* itemPages(
   }
 }
 
+function detailsOfWaiting({ client }: Reader, row: PausableRow): PrintedItem["details"] {
+  const { key, attempts, postponements, priority, dueMs, error, isPending, isBehind, groupPaused } = row;
+  // The time of an item that a pause has parked may be a year away, and means nothing.
+  const isDelayed = dueMs > clockOf(client).now() && !(groupPaused && isParked(key));
+  const due = isDelayed ? new Date(dueMs).toJSON() : undefined;
+  return { attempts, postponements, priority, due, error, change: isPending, behind: isBehind, groupPaused };
+}
+
 /** Pages as the client's `list` does, since a script may remove items while it reads the output. */
 async function* waitingPages(
-  { client }: Reader,
-  { name }: Named,
+  reader: Reader,
+  queue: QueueSummary,
   prefix: string,
   { orderingKey, group }: Selection,
-): Pages<WaitingRow> {
-  const context = contextOfQueue.get(client.queue(name));
+): Pages<PausableRow> {
+  const context = contextOfQueue.get(reader.client.queue(queue.name));
   assert(context !== undefined, "every queue of a client has a context");
-  for await (const keys of waitingKeyPages(context, orderingKey, prefix, group))
-    yield keys.map((key) => rowOfWaiting(context.layout, key));
+  for await (const keys of waitingKeyPages(context, orderingKey, prefix, group)) {
+    const rows = keys.map((key) => rowOfWaiting(context.layout, key));
+    const paused = queue.pausedGroups.count === 0 ? [] : await loadPausedGroups(reader, queue, rows);
+    yield rows.map((row) => (paused.includes(row.group ?? "") ? { ...row, groupPaused: true } : row));
+  }
 }
 
 async function* pagesOf<Row>(filter: string, load: (request: PageRequest) => Promise<RowPage<Row>>): Pages<Row> {

@@ -1,15 +1,17 @@
 /**
  * @module
- * Prints queues, their items, batches and repeats as `simple`, `table` or `json`.
+ * Prints queues, their items, groups, batches and repeats as `simple`, `table` or `json`.
  */
 
 import { isUtf8 } from "node:buffer";
 import { textOf } from "../../base/bytes.ts";
 import { parseJsonText } from "../../base/json/parse.ts";
 import type { BatchRow } from "../../client/inspect/batches.ts";
-import type { BoundedCount, ItemRow, QueueSummary } from "../../client/inspect/queues.ts";
+import type { GroupPause, TimedQueue } from "../../client/inspect/pauses.ts";
+import type { BoundedCount, ItemRow } from "../../client/inspect/queues.ts";
 import type { RepeatRow } from "../../client/inspect/repeats.ts";
 import { textOfStart, type ValueStart } from "../../client/inspect/value-starts.ts";
+import type { GroupStatus } from "../../client/recipes/queue/group-status.ts";
 import type { QueueItem } from "../../client/recipes/queue/work-queue.ts";
 import type { Flags } from "../args/resolve.ts";
 import { listingOutputOf, printNotice } from "../io/open-client.ts";
@@ -35,19 +37,22 @@ export const printedBytesMax = 60;
 
 const counted = ["waiting", "running", "dead", "done", "workers"] as const;
 /** Most queues have none of these, so only a table and JSON show a count of 0. */
-const rarelyCounted = ["repeats", "batches"] as const;
+const rarelyCounted = ["repeats", "batches", "heldBack", "pausedGroups"] as const;
 
-export const queueFormat: RowFormat<QueueSummary> = {
-  head: ["queue", ...counted, "paused", "oldestWait", ...rarelyCounted],
-  cellsOf: (queue) => [queue.name, ...Object.values(fieldsOfQueue(queue, 0))],
+export const queueFormat: RowFormat<TimedQueue> = {
+  head: ["queue", ...counted, "paused", "oldestWait", ...rarelyCounted, "pausedUntil"],
+  cellsOf: (queue) => [
+    queue.name,
+    ...Object.values({ ...fieldsOfQueue(queue, 0), pausedUntil: timeOf(queue.pauseEndMs) ?? "-" }),
+  ],
   lineOf: (queue) => [queue.name, ...pairsOf(fieldsOfQueue(queue))].join(" "),
   jsonOf: (queue) => ({
     queue: queue.name,
     ...Object.fromEntries(counted.map((name) => [name, queue[name].count])),
     paused: queue.isPaused,
     oldestWaitMs: queue.oldestWaitMs,
-    repeats: queue.repeats.count,
-    batches: queue.batches.count,
+    ...Object.fromEntries(rarelyCounted.map((name) => [name, queue[name].count])),
+    pausedUntil: timeOf(queue.pauseEndMs),
     capped: [...counted, ...rarelyCounted].filter((name) => queue[name].isCut),
   }),
 };
@@ -70,10 +75,22 @@ export const itemFormat: RowFormat<PrintedItem> = {
 const batchCounts = ["total", "added", "done", "dead", "removed", "finished"] as const;
 
 export const batchFormat: RowFormat<BatchRow> = {
-  head: ["id", ...batchCounts, "created"],
-  cellsOf: (batch) => [batch.id, ...Object.values(fieldsOfBatch(batch))],
-  lineOf: (batch) => [batch.id, ...pairsOf(fieldsOfBatch(batch))].join(" "),
+  head: ["id", ...batchCounts, "created", "cancelled", "deadNow"],
+  cellsOf: (batch) => [
+    batch.id,
+    ...Object.values(fieldsOfBatch(batch)),
+    String(batch.cancelled ?? false),
+    String(batch.deadNow ?? "-"),
+  ],
+  lineOf: (batch) => [batch.id, ...pairsOf({ ...fieldsOfBatch(batch), ...rareFieldsOfBatch(batch) })].join(" "),
   jsonOf: ({ createdMs, ...batch }) => ({ ...batch, created: timeOf(createdMs) }),
+};
+
+export const pauseFormat: RowFormat<GroupPause> = {
+  head: ["group", "until"],
+  cellsOf: ({ group, endMs }) => [group, timeOf(endMs) ?? "-"],
+  lineOf: ({ group, endMs }) => `${group} until=${timeOf(endMs) ?? "-"}`,
+  jsonOf: ({ group, endMs }) => ({ group, until: timeOf(endMs) }),
 };
 
 export const repeatFormat: RowFormat<RepeatRow> = {
@@ -105,13 +122,33 @@ export async function printPages<Row>(
   for (const notice of notices) printNotice(notice);
 }
 
-export function printQueue(flags: Flags, queue: QueueSummary): void {
+export function printQueue(flags: Flags, queue: TimedQueue): void {
   printFields(flags, queueFormat.jsonOf(queue), { queue: queue.name, ...fieldsOfQueue(queue) });
 }
 
-export function printItem(flags: Flags, id: string, item: QueueItem<unknown>, stack: string | undefined): void {
+export function printGroup(flags: Flags, group: string, { concurrency, rate, isPaused, heldUntil }: GroupStatus): void {
+  const fields = {
+    group,
+    concurrency,
+    rateMax: rate?.max,
+    ratePer: rate?.per,
+    paused: isPaused,
+    heldUntil: heldUntil?.toJSON(),
+  };
+  const cells = Object.entries(fields).flatMap(([name, field]) =>
+    field === undefined ? [] : [[name, String(field)] as const],
+  );
+  printFields(flags, fields, Object.fromEntries(cells));
+}
+
+export function printItem(
+  flags: Flags,
+  id: string,
+  item: QueueItem<unknown> & { readonly heldBackBy?: string },
+  stack: string | undefined,
+): void {
   const cells = Object.entries(item).map(([name, field]: [string, unknown]) => {
-    const isText = typeof field === "string" && (name === "state" || name === "error");
+    const isText = typeof field === "string" && ["state", "error", "heldBackBy"].includes(name);
     return [name, isText ? field : JSON.stringify(field)];
   });
   printFields(flags, { id, ...item, stack }, { id, ...Object.fromEntries(cells) });
@@ -129,13 +166,14 @@ function printFields(flags: Flags, json: object, fields: Readonly<Record<string,
   else printTable(Object.keys(fields), [Object.values(fields)]);
 }
 
-function fieldsOfQueue(queue: QueueSummary, rareCountMin = 1): Readonly<Record<string, string>> {
+function fieldsOfQueue(queue: TimedQueue, rareCountMin = 1): Readonly<Record<string, string>> {
   const rare = rarelyCounted.filter((name) => queue[name].count >= rareCountMin);
   return {
     ...Object.fromEntries(counted.map((name) => [name, cellOfCount(queue[name])])),
     paused: String(queue.isPaused),
     oldestWait: `${Math.floor(queue.oldestWaitMs / 1000)}s`,
     ...Object.fromEntries(rare.map((name) => [name, cellOfCount(queue[name])])),
+    ...(queue.pauseEndMs !== undefined && { pausedUntil: String(timeOf(queue.pauseEndMs)) }),
   };
 }
 
@@ -148,6 +186,10 @@ function fieldsOfBatch(batch: BatchRow): Readonly<Record<string, string>> {
   return { ...counts, created: timeOf(batch.createdMs) ?? "-" };
 }
 
+function rareFieldsOfBatch({ cancelled, deadNow }: BatchRow): Readonly<Record<string, string>> {
+  return { ...(cancelled && { cancelled: "true" }), ...(deadNow !== undefined && { deadNow: String(deadNow) }) };
+}
+
 function fieldsOfRepeat({ cron, timezone = "-", addedMs, nextMs, value }: RepeatRow): Readonly<Record<string, string>> {
   return {
     cron: cron === undefined ? "invalid" : JSON.stringify(cron),
@@ -158,6 +200,7 @@ function fieldsOfRepeat({ cron, timezone = "-", addedMs, nextMs, value }: Repeat
   };
 }
 
+/** Null also for Infinity. */
 function timeOf(ms: number | undefined): string | null {
   return ms === undefined ? null : new Date(ms).toJSON();
 }

@@ -12,7 +12,7 @@ import type { Invocation } from "../data/run-program.ts";
 import type { QueueCommandName } from "./queue-command.ts";
 
 const queueHelp = `
-A queue exists while it has items, batches, repeats or workers, or is paused. It also stays during a uniqueFor, for a
+A queue exists while it has items, batches, repeats, workers or a pause. It also stays during a uniqueFor, for a
 day after unrepeat, and permanently once a worker has used rate. For any other name, all commands but add exit 1.`;
 
 const states = ["dead", "running", "waiting", "done"];
@@ -33,21 +33,22 @@ const commandSpecs: Readonly<Record<QueueCommandName, CommandSpec>> = {
     ],
     details: `
 Counts stop at 1000+, and long values are truncated. --json prints one line per row, with complete values, and its field
-capped names the counts that have stopped. Repeats and batches are counted too, but -o simple omits a count of 0.
+capped names the counts that have stopped. heldBack counts the items that wait for their line or group, and pausedUntil
+is the end of a timed pause. -o simple omits repeats, batches, heldBack and pausedGroups while they are 0.
 
 If the option replace has given a running item a new value, that value is listed as waiting, with change=true.
 
 An item has its orderingKey or group, its batchId unless it is done, and behind=true while it waits for earlier items of
-its line, or for a place in its group. An item that only advances in its line is printed once, so a script may remove
-items while it reads the output.`,
+its line, or for a place in its group. A waiting item also has postponements and groupPaused=true, if they apply. An item
+that only advances in its line is printed once, so a script may remove items while it reads the output.`,
     example: "balsa queue ls\nbalsa queue ls mails --state dead\nbalsa queue ls mails --json   (one line per item)",
   },
   show: {
     usage: "show <queue> [id]",
-    description: "print the exact counts of a queue, or an item with its value",
+    description: "print the exact counts of a queue, or an item with its value and what holds it back",
     details: `
-An item has its orderingKey or group, and its batchId. A queue's repeats and batches are counted too, but -o simple omits
-a count of 0.`,
+An item has its orderingKey or group, and its batchId. heldBackBy says why it waits, in words that may change. A queue
+has the fields of balsa queue ls.`,
     example: "balsa queue show mails\nbalsa queue show mails welcome/ada --json",
   },
   add: {
@@ -140,7 +141,10 @@ With --batch, dead items stay, and the batch's finally is added as usual. If the
     ],
     details: `
 A batch has finished when done, dead and removed add up to total. If added stays below total, its adder has stopped:
-repeat the call of addBatch, or use balsa queue cancel --batch. The ids are not in alphabetical order.`,
+repeat the call of addBatch, or use balsa queue cancel --batch. The ids are not in alphabetical order.
+
+A cancelled batch has cancelled=true. dead counts the items that first ended that way. If fewer are dead now, deadNow has
+their number, unless the queue has more than 1000 dead items.`,
     example: "balsa queue batches rows --unfinished\nbalsa queue batches rows --json   (one line per batch)",
   },
   repeats: {
@@ -165,9 +169,40 @@ Exits 1 if any of the repeats did not exist. A program that calls repeat when it
   pause: {
     usage: "pause <queue>",
     description: "stop all workers from taking items; running items finish",
-    example: "balsa queue pause mails",
+    options: [
+      new Option("--group <id>", "pause only this group"),
+      new Option("--for <time>", "end the pause after this long, such as 30s").argParser(parseDurationFlag),
+    ],
+    details: `
+A pause never shortens another one.`,
+    example: "balsa queue pause mails\nbalsa queue pause calls --group acme --for 10m",
   },
-  resume: { usage: "resume <queue>", description: "end a pause", example: "balsa queue resume mails" },
+  resume: {
+    usage: "resume <queue>",
+    description: "end the pause of a queue, or of one group",
+    options: [new Option("--group <id>", "end this group's pause, and not the queue's")],
+    example: "balsa queue resume mails\nbalsa queue resume calls --group acme",
+  },
+  pauses: {
+    usage: "pauses <queue>",
+    description: "list the paused groups of a queue, with the end of each pause",
+    options: [new Option("--limit <n>", "print at most this many groups").argParser(parseLimitFlag).default(100)],
+    example: "balsa queue pauses calls",
+  },
+  group: {
+    usage: "group <queue> <id>",
+    description: "print the limits and the pause of a group, or change its limits",
+    options: [
+      new Option("--concurrency <n>", "how many of its items may run at once").argParser(concurrencyOf),
+      new Option("--rate <null>", "remove its rate").choices(["null"]).conflicts(["rateMax", "ratePer"]),
+      new Option("--rate-max <n>", "how many of its items may start in a window").argParser(rateMaxOf),
+      new Option("--rate-per <time>", "the length of that window, such as 1m").argParser(parseDurationFlag),
+    ],
+    details: `
+A change needs --concurrency, and lasts until the group's next add sets its own limits. An idle group has no limits: a
+change then exits 1, and so does printing the group, unless it is paused.`,
+    example: "balsa queue group calls acme\nbalsa queue group calls acme --concurrency 10 --rate-max 100 --rate-per 1m",
+  },
 };
 
 /** `run.code` receives the command's exit code. */

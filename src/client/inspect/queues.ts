@@ -8,7 +8,7 @@
 
 import { bytesOf, compareBytes, decodeUtf8, textOf } from "../../base/bytes.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
-import { batchFolder } from "../../base/queue-format.ts";
+import { batchFolder, pauseFolder } from "../../base/queue-format.ts";
 import type { Item, KeyHead } from "../api/item.ts";
 import { keysIn, type RangeOperation } from "../api/transaction.ts";
 import { clockOf } from "../internals.ts";
@@ -21,12 +21,13 @@ import {
   parsePlan,
   parseRunning,
   parseWaiting,
+  postponementsIn,
   QueueLayout,
   type Running,
   silenceError,
 } from "../recipes/queue/layout.ts";
 import type { WaitingKey } from "../recipes/queue/listing/waiting-keys.ts";
-import { groupIn, orderingKeyIn } from "../recipes/queue/options/ordering-key.ts";
+import { decodeName, groupIn, orderingKeyIn } from "../recipes/queue/options/ordering-key.ts";
 import { type Orphan, type QueueCounts, stateOfOrphan } from "../recipes/queue/orphans.ts";
 import { RepeatKeys } from "../recipes/queue/repeats/records.ts";
 import { isHeldBack } from "../recipes/queue/wait-time.ts";
@@ -44,7 +45,7 @@ export interface BoundedCount {
 
 export interface QueueSummary
   extends Named,
-    Record<keyof QueueCounts | "done" | "workers" | "repeats" | "batches", BoundedCount> {
+    Record<keyof QueueCounts | "done" | "workers" | "repeats" | "batches" | "pausedGroups", BoundedCount> {
   readonly isPaused: boolean;
   /** How long the item that has been due longest has waited, by the cluster's clock; 0 if none is due. */
   readonly oldestWaitMs: number;
@@ -103,6 +104,11 @@ export interface WaitingRow extends ItemRow {
   readonly dueMs: number;
   /** Whether it waits behind the front of its line, or for a place in its group. */
   readonly isBehind?: true | undefined;
+  /** Whether its last attempt ended with `job.postpone`. */
+  readonly isPostponed?: true | undefined;
+  readonly postponements?: number | undefined;
+  /** For a batch's `finally`, the id of that batch. */
+  readonly finallyOf?: string | undefined;
   /** The revision of a pending value. */
   readonly plannedAt?: number | undefined;
 }
@@ -121,6 +127,7 @@ export const doneFieldsBytes = 512;
 export async function loadQueue(reader: Reader, named: Named): Promise<QueueSummary> {
   const layout = new QueueLayout(named.prefix);
   const prefixes = [
+    named.prefix + pauseFolder,
     layout.behind,
     layout.waiting,
     layout.dead,
@@ -135,14 +142,10 @@ export async function loadQueue(reader: Reader, named: Named): Promise<QueueSumm
   const ranges = prefixes.map((prefix) => ({ prefix, limit: countMax + 1, values: withValues.includes(prefix) }));
   // A batch has up to two keys.
   const batchRange = { prefix: named.prefix + batchFolder, limit: 2 * (countMax + 1), values: false };
-  const [batchKeys = [], behind = [], ...others] = await readRanges(reader, [batchRange, ...ranges]);
+  const all = await readRanges(reader, [{ prefix: layout.groups, limit: 1, values: false }, batchRange, ...ranges]);
+  const [groups = [], batchKeys = [], pauses = [], behind = [], ...others] = all;
   const [waiting = [], dead = [], done = [], workers = [], running = [], plans = [], paused = [], repeats = []] =
     others;
-  const isCut = (keys: readonly unknown[]): boolean => keys.length > countMax;
-  const countOf = (keys: readonly unknown[]): BoundedCount => ({
-    count: Math.min(keys.length, countMax),
-    isCut: isCut(keys),
-  });
   const alive = new Map(recipeItems(workers).map((worker) => [textOf(worker.key), worker]));
   const isAlive = (key: string): boolean => alive.has(key) || isCut(workers);
   const items = recipeItems(running.slice(0, countMax));
@@ -159,7 +162,8 @@ export async function loadQueue(reader: Reader, named: Named): Promise<QueueSumm
   return {
     ...named,
     oldestWaitMs: Math.max(0, clockOf(reader.client).now() - dueTime),
-    heldBack: countHeldBack(layout, waiting, behind),
+    heldBack: countHeldBack(layout, waiting, behind, groups.length > 0),
+    pausedGroups: countOf(pauses),
     isPaused: paused.some(({ key }) => decodeUtf8(key) === layout.paused),
     waiting: { count: counts.waiting, isCut: isCut(waiting) || isCut(plans) },
     running: { count: counts.running, isCut: isCut(running) },
@@ -183,15 +187,28 @@ export async function loadQueue(reader: Reader, named: Named): Promise<QueueSumm
   };
 }
 
+function isCut(keys: readonly unknown[]): boolean {
+  return keys.length > countMax;
+}
+
+function countOf(keys: readonly unknown[]): BoundedCount {
+  return { count: Math.min(keys.length, countMax), isCut: isCut(keys) };
+}
+
 function namesIn(own: OwnOptions | undefined): Pick<ItemRow, "orderingKey" | "group"> {
   return { ...orderingKeyIn(own), ...groupIn(own) };
 }
 
-/** Other items may have filled `waiting`, so the keys `behind` have a list of their own. */
-function countHeldBack(layout: QueueLayout, waiting: readonly KeyHead[], behind: readonly KeyHead[]): BoundedCount {
+/** Other items may have filled `waiting`, so the keys `behind` have a list of their own. A parked key may be missed. */
+function countHeldBack(
+  layout: QueueLayout,
+  waiting: readonly KeyHead[],
+  behind: readonly KeyHead[],
+  hasGroups: boolean,
+): BoundedCount {
   const keys = new Set([...waiting, ...behind].map(({ key }) => decodeUtf8(key) ?? ""));
   const { length } = [...keys].filter((key) => isHeldBack(layout, key));
-  return { count: Math.min(length, countMax), isCut: waiting.length > countMax };
+  return { count: Math.min(length, countMax), isCut: length > countMax || (hasGroups && isCut(waiting)) };
 }
 
 /** Reads only beyond the keys that are `listed`. */
@@ -324,7 +341,15 @@ export function rowOfWaiting(layout: QueueLayout, { key, waiting }: WaitingKey):
   const { id, attempts, priority, error, own } = waiting;
   const text = typeof error === "string" ? error : undefined;
   const row = { key, id, attempts, priority: Number(priority ?? 0), error: text, dueMs: layout.delayEndOf(key) };
-  return { ...row, ...namesIn(own), isBehind: key.startsWith(layout.behind) || undefined };
+  const finallyOf = decodeName(own?.batch);
+  const marks = { ...(waiting.isPostponed === true && { isPostponed: true as const }), ...postponementsIn(own) };
+  return {
+    ...row,
+    ...marks,
+    ...(finallyOf !== undefined && { finallyOf }),
+    ...namesIn(own),
+    isBehind: key.startsWith(layout.behind) || undefined,
+  };
 }
 
 /**

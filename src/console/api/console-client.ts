@@ -19,6 +19,7 @@ export class ConsoleClient extends KeyClient {
   readonly queue: (name: string) => QueueControls;
   /** For the changes that a queue's methods do not offer. `prefix` is that of its keys. */
   readonly queueContext: (prefix: string) => QueueContext;
+  readonly link: ClusterLink;
   readonly read: ClusterLink["read"];
   readonly historyPage: (options: HistoryPageOptions) => Promise<HistoryPage>;
   readonly #caller: Caller;
@@ -28,6 +29,7 @@ export class ConsoleClient extends KeyClient {
     const link = new ClusterLink(caller, { session: false, repeatWrites: true });
     super(link);
     this.#caller = caller;
+    this.link = link;
     this.read = link.read.bind(link);
     this.historyPage = (page) => readHistoryPage(link, page);
     const requests = new TaskRequests(link);

@@ -159,6 +159,91 @@ describe("balsa queue", () => {
     expect(await node.client.queue("rates").group("a")).to.deep.equal({ concurrency: 2, isPaused: false });
   });
 
+  it("pauses a group and a queue for a time, and shows that everywhere", async () => {
+    const group = { id: "acme", concurrency: 1 };
+    await node.client.queue("calls").addMany(["a", "b"].map((id) => ({ id, value: 1, group })));
+    const reasonOf = async (id: string): Promise<unknown> => (await jsonOf("show", "calls", id))[0]?.["heldBackBy"];
+    expect(await reasonOf("b")).to.equal("Group's places (1 of 1 taken), No worker");
+    expect(await run("pause", "calls", "--group", "acme")).to.deep.equal(success("OK\n"));
+    await workUntilParked();
+    await run("pause", "calls", "--group", "other", "--for", "1h");
+    await run("pause", "calls", "--for", "2h");
+    expect(await reasonOf("a")).to.match(/^Group's pause, Pause \(ends in (2 h|1 h 59 min)\)$/);
+    expect((await jsonOf("show", "calls", "a"))[0]).not.to.have.property("at");
+    expect((await run("pauses", "calls")).out).to.match(/^acme until=-\nother until=\d\S+Z\n$/);
+    expect((await run("ls", "--prefix", "calls")).out).to.match(/ heldBack=2 pausedGroups=2 pausedUntil=\d\S+Z\n$/);
+    expect(linesOf(await run("ls", "calls"))[0]).to.equal('a state=waiting group="acme" groupPaused=true value=1');
+    await run("resume", "calls", "--group", "acme");
+    expect((await jsonOf("show", "calls"))[0]).to.include({ paused: true, pausedGroups: 1 });
+
+    async function workUntilParked(): Promise<void> {
+      workers.push(node.client.queue("calls").work(() => undefined));
+      await until("a parked item", async () => (await node.client.queue("calls").get("a"))?.at);
+    }
+  });
+
+  it("shows and changes the limits of a group, unless it is idle", async () => {
+    await node.client.queue("plans").add(1, { group: { id: "acme", concurrency: 1 } });
+    const limits = ["--concurrency", "3", "--rate-max", "5", "--rate-per", "1m"];
+    expect(await run("group", "plans", "acme", ...limits)).to.deep.equal(
+      success("group=acme\nconcurrency=3\nrateMax=5\nratePer=1m\npaused=false\n"),
+    );
+    await run("group", "plans", "acme", "--concurrency", "2", "--rate", "null");
+    expect(await jsonOf("group", "plans", "acme")).to.deep.equal([{ group: "acme", concurrency: 2, paused: false }]);
+    for (const flags of [[], limits])
+      expect(await run("group", "plans", "idle", ...flags)).to.include({ code: 1, out: "" });
+    expect(await run("group", "plans", "acme", "--rate", "null")).to.include({ code: 2, out: "" });
+  });
+
+  it("names what holds an item back", async () => {
+    const queue = node.client.queue<string>("reasons");
+    const group = { id: "narrow", concurrency: 1 };
+    const rated = { id: "rated", concurrency: 5, rate: { max: 1, per: "1h" } };
+    const options = {
+      delayed: { delay: "1h" },
+      failing: {},
+      postponing: {},
+      ...{ front: { orderingKey: "k" }, next: { orderingKey: "k" }, last: { orderingKey: "k" } },
+      ...{ placed: { group }, unplaced: { group }, early: { group: rated }, late: { group: rated } },
+    };
+    await queue.addMany(Object.entries(options).map(([id, own]) => ({ id, value: id, ...own })));
+    const stopped = Promise.withResolvers<void>();
+    const worker = queue.work(
+      async (value, job) => {
+        if (value === "failing") throw new Error("no route");
+        await (value === "postponing" ? job.postpone("1h") : stopped.promise);
+      },
+      { concurrency: 9, backoff: "1h", onError: () => undefined },
+    );
+    workers.push(worker);
+    const reasonOf = async (id: string): Promise<unknown> => (await jsonOf("show", "reasons", id))[0]?.["heldBackBy"];
+    try {
+      await until(
+        "the first attempts",
+        async () =>
+          (await queue.get("postponing"))?.at && (await queue.get("failing"))?.at && (await queue.get("late"))?.at,
+      );
+      expect(await Promise.all(["delayed", "failing", "postponing", "last", "placed"].map(reasonOf))).to.deep.equal([
+        "Delay",
+        "Backoff",
+        "Postponed once",
+        "Its line",
+        undefined,
+      ]);
+      expect(await reasonOf("late")).to.match(/^Group's rate \(1 per 1 h, next in .+\)$/);
+      expect((await run("ls", "reasons", "--prefix", "post")).out).to.include(" postponements=1 ");
+      for (const [cancelled, next] of [
+        ["front", "next"],
+        ["placed", "unplaced"],
+      ] as const) {
+        await queue.cancel(cancelled);
+        expect(await reasonOf(next), next).to.equal("A cancelled job that is still stopping");
+      }
+    } finally {
+      stopped.resolve();
+    }
+  });
+
   it("adds an id only once with --unique-for, even if its item is gone", async () => {
     const add = () => run("add", "unique", "1", "--id", "x", "--unique-for", "1h");
     expect(await add()).to.deep.equal(success("x\n"));
@@ -210,6 +295,7 @@ describe("balsa queue", () => {
     expect(await run("retry", "own", "--batch", "may")).to.deep.equal(success("1\n"));
     expect(await run("cancel", "own", "--batch", "may")).to.deep.equal(success("3\n"));
     expect(await queue.counts()).to.deep.equal({ waiting: 0, running: 0, dead: 1 });
+    expect((await run("batches", "own")).out).to.match(/ dead=1 .* cancelled=true deadNow=0\n$/);
     expect(await run("cancel", "own", "--batch", "june")).to.include({ code: 1, out: "" });
     for (const args of [
       ["cancel", "own"],

@@ -136,6 +136,87 @@ describe("the console's coordination view in Chromium", function () {
     await shows(rowOf("held").first(), /^2\+ held back$/);
   });
 
+  it("shows how often an item was postponed, and its last error", async () => {
+    const queue = client.queue("postponing");
+    await queue.add(0, { id: "call" });
+    const worker = queue.work(
+      async (_, job) => {
+        if (job.attempt === 1) throw new Error("status 503");
+        await job.postpone(job.postponements === 0 ? "1ms" : "1h");
+      },
+      { ...quiet, attempts: 3, backoff: "1ms" },
+    );
+    await until("two postponements", async () => (await queue.get("call"))?.postponements === 2 || undefined);
+    await worker.stop();
+    await open("queues?name=postponing&state=waiting");
+    for (const text of [/^Postponed 2 times$/, "status 503"]) await shows(rowOf("call"), text);
+    await button("View call").click();
+    for (const text of [/^Postponed 2 times$/, "status 503"]) await shows(dialog(), text);
+  });
+
+  it("shows that no item of a batch is dead any more, and that a batch was cancelled", async () => {
+    const queue = client.queue("imports");
+    for (const id of ["may", "june"]) await queue.addBatch(id, [{ value: id }, { value: id }]);
+    let isDown = true;
+    const worker = queue.work(() => (isDown ? Promise.reject(new Error("down")) : undefined), {
+      ...quiet,
+      attempts: 1,
+    });
+    await until("four dead items", async () => (await queue.counts()).dead === 4 || undefined);
+    isDown = false;
+    for await (const { id } of queue.list("dead", { batch: "may" })) await queue.retry(id);
+    await until("the retries to succeed", async () => {
+      const { waiting, running } = await queue.counts();
+      return waiting + running === 0 || undefined;
+    });
+    await worker.stop();
+    await queue.addBatch("july", [{ value: 0 }]);
+    await queue.cancelBatch("july");
+    await open("queues?name=imports&state=batches");
+    await shows(rowOf("july"), /^Cancelled$/);
+    await shows(rowOf("june"), /^2 dead$/);
+    expect(await rowOf("may").locator('[data-header="Dead"]').textContent()).to.equal("0 now, 2 earlier");
+    expect(await rowOf("may").locator(".bad").count()).to.equal(0);
+  });
+
+  it("pauses and resumes a group, shows when pauses end, and cuts off no reason", async () => {
+    const queue = client.queue("calls");
+    await queue.addMany(["first", "second"].map((id) => ({ id, value: id, group: { id: "acme", concurrency: 1 } })));
+    await queue.pause({ for: "2h" });
+    await open("queues?name=calls&state=waiting&group=acme");
+    await shows(page.getByRole("alert"), /The pause ends in (2 h|1 h 59 min)/);
+    await button("Pause group").click();
+    await page.getByLabel("Duration").fill("soon");
+    await shows(dialog(), "Duration takes a time");
+    await page.getByLabel("Duration").fill("10m");
+    await button("Pause", dialog()).click();
+    const reasons = rowOf("second").getByText(/^Group's pause \(ends in .+\), Pause \(ends in .+\)$/);
+    for (const width of [360, 1_280]) {
+      await page.setViewportSize({ width, height: 800 });
+      expect(await reasons.evaluate((cell) => cell.scrollWidth <= cell.clientWidth), `at ${width} px`).to.equal(true);
+    }
+    await shows(page.getByRole("alert").filter({ hasText: "Paused groups" }), "acme");
+    await open("queues");
+    for (const text of [/^Paused, ends in/, /^1 group paused$/]) await shows(rowOf("calls"), text);
+    await page.goBack();
+    await button("Resume group").click();
+    await button("Resume", dialog()).click();
+    await shows(notices(), "Resume the group acme");
+    expect(await queue.group("acme")).to.include({ isPaused: false });
+  });
+
+  it("reports a text that is too long at its field, and sends no request for it", async () => {
+    await open("queues?name=lengths&state=dead");
+    for (const label of ["Item id", "Id starts with", "Group"]) {
+      const field = page.getByLabel(label, { exact: true });
+      await field.fill("x".repeat(5_000));
+      await field.and(page.locator('[aria-invalid="true"]')).waitFor();
+      await field.press("Enter");
+    }
+    await shows(page.locator("main"), "This field takes up to 256 bytes.");
+    expect(await dialog().count()).to.equal(0);
+  });
+
   it("says that nothing was changed if a lock has changed hands before its release", async () => {
     const first = await client.lock("handed");
     await open("locks?name=handed");

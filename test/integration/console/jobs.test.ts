@@ -325,7 +325,7 @@ describe("the console's queues in Chromium", function () {
     try {
       await until("two runs", async () => (await queue.counts()).running === 2 || undefined);
       await open("name=held&state=waiting");
-      for (const id of ["r2", "r3"]) await shows(rowOf(id), /^Group's rate \(1 per 1 h\)$/);
+      for (const id of ["r2", "r3"]) await shows(rowOf(id), /^Group's rate \(1 per 1 h, next in .+\)$/);
       expect(await button("Run now: r2").count()).to.equal(0);
       await shows(rowOf("p2"), /^Group's places \(1 of 1 taken\)$/);
       await queue.addMany(["q1", "q2"].map((id) => ({ id, value: id })));

@@ -1,6 +1,6 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { formatBytes, formatDuration, formatRelative, formatTime } from "../../../src/console/ui/format.ts";
+import { formatBytes, formatDuration, formatRelative, formatTime } from "../../../src/client/inspect/format.ts";
 import { hrefOf, parseRoute } from "../../../src/console/ui/route.ts";
 import { segmentsOf, visibleText } from "../../../src/console/ui/visible-text.ts";
 

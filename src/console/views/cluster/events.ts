@@ -3,7 +3,7 @@
  * Describes what changed between two states of the cluster.
  */
 
-import { plural } from "../../ui/format.ts";
+import { plural } from "../../../client/inspect/format.ts";
 import type { ClusterState, ShownNode } from "./cluster-state.ts";
 import { isCampaigning, type Label } from "./labels.ts";
 

@@ -3,7 +3,7 @@
  * The words and tones for roles, links and health, which the picture and the table share.
  */
 
-import { formatCount } from "../../ui/format.ts";
+import { formatCount } from "../../../client/inspect/format.ts";
 import type { Health, Link, NodeRole, ShownNode } from "./cluster-state.ts";
 
 export interface Label {

@@ -5,6 +5,7 @@
 
 import type { ComponentChildren, VNode } from "preact";
 import { useLayoutEffect, useState } from "preact/hooks";
+import { bytesOf } from "../../../base/bytes.ts";
 import {
   loadNamed,
   type Named,
@@ -63,10 +64,17 @@ interface Place<Position> {
 }
 
 export const pageSize = 25;
+/** With its prefix, a longer filter could exceed the length of a key. */
+const filterBytesMax = 1_024;
 const previewSize = 5;
 const pollMs = 2_000;
 /** A long search is repeated less often, so that it loads the node no more than a short one. */
 const pauseAfter = ({ loads }: { readonly loads: number }): number => loads * pollMs;
+
+/** The error of a field whose text is too long. */
+export function lengthErrorOf(text: string, bytesMax: number): string | undefined {
+  return bytesOf(text).length > bytesMax ? `This field takes up to ${bytesMax} bytes.` : undefined;
+}
 
 export function useLoad<T>(
   load: (reader: Reader) => Promise<T>,
@@ -93,6 +101,7 @@ export function usePaged<Row, Position>(
   }, [linked]);
   const request = { filter, from: trail.at(-1), size: isPreview ? previewSize : pageSize };
   const search = async (reader: Reader): Promise<RowPage<Row, Position> & { readonly loads: number }> => {
+    if (lengthErrorOf(filter, filterBytesMax) !== undefined) return { rows: [], next: undefined, loads: 1 };
     for (let { from } = request, loads = 1; ; loads++) {
       const page = await load(reader, { ...request, from });
       if (page.rows.length > 0 || page.next === undefined || isStopped) return { ...page, loads };
@@ -146,7 +155,16 @@ export function ListCard<Row>({ title, paged, filter, previewOf, needs, hint, ch
   );
   const actions = previewOf
     ? hasMore && <a href={sectionHref(previewOf)}>Show more {noun}</a>
-    : filter !== undefined && !needs && <Field label={filter} value={paged.filter} onInput={paged.setFilter} mono />;
+    : filter !== undefined &&
+      !needs && (
+        <Field
+          label={filter}
+          value={paged.filter}
+          onInput={paged.setFilter}
+          error={lengthErrorOf(paged.filter, filterBytesMax)}
+          mono
+        />
+      );
   const content = ({ rows }: RowPage<Row, unknown>): ComponentChildren => children({ label: title, rows, empty });
   return (
     <Card title={title} actions={actions}>

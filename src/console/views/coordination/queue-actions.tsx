@@ -1,20 +1,21 @@
 /**
  * @module
- * What an operator does to a queue and its items: pause, resume, remove, cancel, retry, and run now.
+ * What an operator does to a queue's items: remove, cancel, retry, and run now.
  */
 
 import type { VNode } from "preact";
-import { useEffect, useMemo, useRef, useState } from "preact/hooks";
+import { useEffect, useMemo, useRef } from "preact/hooks";
 import { type ItemDetails, loadItem } from "../../../client/inspect/item.ts";
+import type { TimedQueue } from "../../../client/inspect/pauses.ts";
 import { type QueueScope, type QueueSummary, retryAll } from "../../../client/inspect/queues.ts";
-import { mayWrite, type Polled, useAction, useSession } from "../../api/index.ts";
+import { type Polled, useAction, useSession } from "../../api/index.ts";
 import { Button, Confirm, KeyText, Notice, ProblemNotice, plural, showNotice, visibleText } from "../../ui/index.ts";
 import { useLoad } from "./listing.tsx";
 import { isScoped } from "./model/scope.ts";
 import { describeItemChange, removeSeen, type Seen, startSeen } from "./model/seen.ts";
 
 export interface ChangeProps {
-  readonly queue: QueueSummary;
+  readonly queue: TimedQueue;
   /** The queue may have changed. */
   readonly onChange: () => void;
 }
@@ -28,31 +29,6 @@ export function ActionName({ action, name }: { readonly action: string; readonly
   return (
     <>
       {action} <KeyText value={name} max={200} />
-    </>
-  );
-}
-
-export function PauseButton({ queue, onChange }: ChangeProps): VNode | null {
-  const { client, identity } = useSession();
-  const [asked, setAsked] = useState<"Pause" | "Resume">();
-  if (!mayWrite(identity, queue.prefix)) return null;
-  const offered = queue.isPaused ? "Resume" : "Pause";
-  return (
-    <>
-      <Button onClick={() => setAsked(offered)}>{offered}</Button>
-      {asked !== undefined && (
-        <Confirm
-          title={`${asked} this queue?`}
-          action={asked}
-          subject={<ActionName action={`${asked} the queue`} name={queue.name} />}
-          onConfirm={() => client.queue(queue.name)[asked === "Pause" ? "pause" : "resume"]().finally(onChange)}
-          onClose={() => setAsked(undefined)}
-        >
-          <p>
-            {asked === "Pause" ? "Workers finish their running items, and take no more." : "Workers take items again."}
-          </p>
-        </Confirm>
-      )}
     </>
   );
 }

@@ -29,23 +29,32 @@ import { ActionName, Changed, type ChangeProps } from "./queue-actions.tsx";
 import { idColumn } from "./queue-columns.tsx";
 import { queueHref } from "./queue-scope.tsx";
 
-function stateOf({ finished, added, total, dead, removed }: BatchRow): VNode {
-  if (finished) return <Badge tone={dead > 0 ? "bad" : removed > 0 ? "neutral" : "good"}>Finished</Badge>;
+function stateOf({ finished, cancelled, added, total, dead, deadNow = dead, removed }: BatchRow): VNode {
+  // The call that has marked an unfinished batch still runs, or has failed.
+  if (cancelled) return finished ? <Badge>Cancelled</Badge> : <Badge tone="warn">Partly cancelled</Badge>;
+  if (finished) return <Badge tone={deadNow > 0 ? "bad" : dead + removed > 0 ? "neutral" : "good"}>Finished</Badge>;
   return added < total ? <Badge tone="warn">{formatCount(added)} added</Badge> : <Badge>Unfinished</Badge>;
 }
 
 function columnsOf({ name }: QueueSummary, rows: readonly BatchRow[]): Column<BatchRow>[] {
-  const deadLink = ({ id, dead }: BatchRow): VNode => (
-    <a href={queueHref(name, { state: "dead", batch: id })}>
-      <Badge tone="bad">{formatCount(dead)} dead</Badge>
-    </a>
+  const deadCell = ({ id, dead, deadNow = dead }: BatchRow): VNode => (
+    <>
+      {deadNow === 0 ? (
+        "0"
+      ) : (
+        <a href={queueHref(name, { state: "dead", batch: id })}>
+          <Badge tone="bad">{formatCount(deadNow)} dead</Badge>
+        </a>
+      )}
+      {deadNow < dead && <span class="muted"> now, {formatCount(dead)} earlier</span>}
+    </>
   );
   return [
     idColumn(rows, (batch) => queueHref(name, { state: "waiting", batch })),
     { header: "State", cell: stateOf },
     { header: "Total", kind: "number", optional: true, cell: ({ total }) => formatCount(total) },
     { header: "Done", kind: "number", optional: true, cell: ({ done }) => formatCount(done) },
-    { header: "Dead", kind: "number", cell: (row) => (row.dead === 0 ? "0" : deadLink(row)) },
+    { header: "Dead", kind: "number", cell: deadCell },
     { header: "Removed", kind: "number", optional: true, cell: ({ removed }) => formatCount(removed) },
     {
       header: "Created",

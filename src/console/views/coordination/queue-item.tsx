@@ -5,13 +5,16 @@
 
 import type { ComponentChildren, VNode } from "preact";
 import { useState } from "preact/hooks";
+import { itemFolder } from "../../../base/queue-format.ts";
+import { keyBytesMax } from "../../../client/api/listing.ts";
+import { describeHold, hasOwnDelay, loadLimits } from "../../../client/inspect/holds.ts";
 import type { ItemDetails } from "../../../client/inspect/item.ts";
-import type { QueueSummary, WaitingRow } from "../../../client/inspect/queues.ts";
+import type { TimedQueue } from "../../../client/inspect/pauses.ts";
+import type { WaitingRow } from "../../../client/inspect/queues.ts";
 import { mayWrite, useIsMounted, useSession } from "../../api/index.ts";
 import { Badge, Button, Empty, Facts, Field, KeyText, Viewer, WhenLoaded } from "../../ui/index.ts";
 import { replaceParams } from "../../ui/route.ts";
-import { Moment, useLoad } from "./listing.tsx";
-import { describeHold, hasOwnDelay, loadLimits } from "./model/holds.ts";
+import { lengthErrorOf, Moment, useLoad } from "./listing.tsx";
 import type { Seen } from "./model/seen.ts";
 import { type ChangeProps, RemoveDialog, StartButton, useItem } from "./queue-actions.tsx";
 import { queueHref } from "./queue-scope.tsx";
@@ -24,15 +27,16 @@ const badges = {
   done: ["good", "Done"],
 } as const;
 
-export function ItemLookup(): VNode {
+export function ItemLookup({ prefix }: { readonly prefix: string }): VNode {
   const [id, setId] = useState("");
+  const error = lengthErrorOf(id, keyBytesMax - (prefix + itemFolder).length);
   const submit = (event: Event): void => {
     event.preventDefault();
-    replaceParams({ id });
+    if (error === undefined) replaceParams({ id });
   };
   return (
     <form class="row lookup" onSubmit={submit}>
-      <Field label="Item id" value={id} onInput={setId} mono required />
+      <Field label="Item id" value={id} onInput={setId} error={error} mono required />
       <Button type="submit">Find</Button>
     </form>
   );
@@ -94,14 +98,14 @@ export function ItemDialog({ queue, id, onChange }: ItemProps): VNode {
   );
 }
 
-function Hold({ queue, row }: { readonly queue: QueueSummary; readonly row: WaitingRow }): VNode {
+function Hold({ queue, row }: { readonly queue: TimedQueue; readonly row: WaitingRow }): VNode {
   const { client } = useSession();
-  const { data } = useLoad((reader) => loadLimits(reader, client.historyPage, queue, [row]));
+  const { data } = useLoad((reader) => loadLimits(reader, client.link, queue, [row]));
   return <>{data && describeHold(queue, data, row)}</>;
 }
 
 interface DetailsProps {
-  readonly queue: QueueSummary;
+  readonly queue: TimedQueue;
   readonly item: ItemDetails;
   readonly children: ComponentChildren;
 }
@@ -118,7 +122,8 @@ function Details({ queue, item, children }: DetailsProps): VNode {
       <KeyText value={name} />
     </a>
   );
-  if (row !== undefined && row.dueMs > Date.now()) facts.push(["Due", <Moment atMs={row.dueMs} />]);
+  if (item.postponements !== undefined) facts.push(["Postponements", item.postponements]);
+  if (row !== undefined && hasOwnDelay(row)) facts.push(["Due", <Moment atMs={row.dueMs} />]);
   if (row !== undefined) facts.push(["Held back by", <Hold key={row.key} queue={queue} row={row} />]);
   if (orderingKey !== undefined) facts.push(["Ordering key", <KeyText value={orderingKey} />]);
   if (group !== undefined) facts.push(["Group", link("group", group)]);

@@ -5,6 +5,8 @@
 
 import type { ComponentChildren, VNode } from "preact";
 import { useEffect, useMemo, useRef, useState } from "preact/hooks";
+import { isParked } from "../../../base/queue-format.ts";
+import { describeHold, hasOwnDelay, isAfterRun, type Limits, loadLimits } from "../../../client/inspect/holds.ts";
 import {
   type DeadRow,
   type DoneRow,
@@ -28,7 +30,6 @@ import {
 } from "../../ui/index.ts";
 import { replaceParams } from "../../ui/route.ts";
 import { HolderLink, ListCard, Moment, type Paged, usePaged } from "./listing.tsx";
-import { describeHold, hasOwnDelay, isAfterRun, type Limits, loadLimits } from "./model/holds.ts";
 import { RunTimes, type TimedRow } from "./model/run-times.ts";
 import {
   deadSource,
@@ -220,8 +221,8 @@ export function RunningItemsSection(props: ChangeProps): VNode {
   );
 }
 
-function dueOf({ dueMs, group, isBehind, isPending }: WaitingRow): ComponentChildren {
-  if (isBehind) return <span class="muted">{group === undefined ? "in line" : "in group"}</span>;
+function dueOf({ key, dueMs, group, isBehind, isPending }: WaitingRow): ComponentChildren {
+  if (isBehind || isParked(key)) return <span class="muted">{group === undefined ? "in line" : "in group"}</span>;
   if (dueMs > Date.now()) return <Moment atMs={dueMs} />;
   return isPending ? "after its current run" : "now";
 }
@@ -234,19 +235,12 @@ export function WaitingItems(props: ChangeProps): VNode {
     source: waitingSource(queue),
     first: queue.unqueued,
     complete: async (reader, rows) => {
-      const limits = await loadLimits(reader, client.historyPage, queue, rows);
+      const limits = await loadLimits(reader, client.link, queue, rows);
       return rows.map((row) => ({ ...row, limits }));
     },
   });
   const { buttons, dialog } = useItemActions(props, paged);
-  const hold = (row: Row): VNode => {
-    const text = describeHold(queue, row.limits, row);
-    return (
-      <div class="clipped medium" title={text}>
-        {text}
-      </div>
-    );
-  };
+  const hold = (row: Row): VNode => <div class="hold">{describeHold(queue, row.limits, row)}</div>;
   // A running item is cancelled as a whole, with its pending value.
   const actions = (row: Row): VNode =>
     isAfterRun(queue, row) ? (

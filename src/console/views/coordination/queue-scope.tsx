@@ -3,11 +3,14 @@
  * The group and the batch to which the page of a queue is limited. The URL keeps both.
  */
 
-import type { VNode } from "preact";
+import type { ComponentChildren, VNode } from "preact";
 import { useLayoutEffect, useState } from "preact/hooks";
 import type { QueueScope } from "../../../client/inspect/queues.ts";
 import { Button, Field, hrefOf, KeyText, useRoute } from "../../ui/index.ts";
 import { parseRoute, replaceParams } from "../../ui/route.ts";
+import { lengthErrorOf } from "./listing.tsx";
+
+const groupBytesMax = 256;
 
 export function useScope(): QueueScope {
   const { params } = useRoute();
@@ -19,7 +22,12 @@ export function queueHref(name: string, params: QueueScope & { readonly state: s
   return hrefOf("/coordination/queues", { name, ...params });
 }
 
-export function ScopeBar(): VNode {
+export function groupErrorOf(group = ""): string | undefined {
+  return lengthErrorOf(group, groupBytesMax);
+}
+
+/** `children` are the actions for the group. */
+export function ScopeBar({ children }: { readonly children: ComponentChildren }): VNode {
   const { group = "", batch } = useScope();
   // The route changes only after a delay, in which a field that showed it would lose keystrokes.
   const [typed, setTyped] = useState(group);
@@ -30,7 +38,8 @@ export function ScopeBar(): VNode {
   };
   return (
     <div class="row lookup">
-      <Field label="Group" placeholder="All groups" value={typed} onInput={type} mono />
+      <Field label="Group" placeholder="All groups" value={typed} onInput={type} error={groupErrorOf(typed)} mono />
+      {children}
       {batch !== undefined && (
         <>
           <span>

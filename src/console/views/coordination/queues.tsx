@@ -5,8 +5,9 @@
 
 import type { ComponentChildren, VNode } from "preact";
 import { useLayoutEffect, useState } from "preact/hooks";
+import { addPauseEnd, type TimedQueue } from "../../../client/inspect/pauses.ts";
 import { type BoundedCount, loadQueue, type QueueSummary } from "../../../client/inspect/queues.ts";
-import { namedOf } from "../../../client/inspect/scan.ts";
+import { type Named, namedOf, type Reader } from "../../../client/inspect/scan.ts";
 import type { QueueCounts } from "../../../client/recipes/queue/orphans.ts";
 import { useAction, useSession } from "../../api/index.ts";
 import {
@@ -16,6 +17,7 @@ import {
   Facts,
   formatCount,
   formatDuration,
+  formatRelative,
   formatTime,
   Notice,
   ProblemNotice,
@@ -26,12 +28,13 @@ import {
 import { replaceParams } from "../../ui/route.ts";
 import { type ListProps, NamedList, NameLink, SubjectHeader, useLoad } from "./listing.tsx";
 import { isScoped } from "./model/scope.ts";
-import { type ChangeProps, PauseButton } from "./queue-actions.tsx";
+import type { ChangeProps } from "./queue-actions.tsx";
 import { QueueBatches } from "./queue-batches.tsx";
 import { ItemDialog, ItemLookup } from "./queue-item.tsx";
 import { DeadItems, DoneItems, RunningItemsSection, WaitingItems } from "./queue-items.tsx";
+import { GroupPauseButton, PauseButton, PauseNotices } from "./queue-pauses.tsx";
 import { Repeats } from "./queue-repeats.tsx";
-import { queueHref, ScopeBar, useScope } from "./queue-scope.tsx";
+import { groupErrorOf, queueHref, ScopeBar, useScope } from "./queue-scope.tsx";
 
 const tabs = [
   { state: "waiting", title: "Waiting", Content: WaitingItems },
@@ -42,12 +45,22 @@ const tabs = [
   { state: "repeats", title: "Repeats", Content: Repeats },
 ] as const;
 
-const columns: readonly Column<QueueSummary>[] = [
+const columns: readonly Column<TimedQueue>[] = [
   {
     header: "Name",
-    cell: ({ name, isPaused }) => (
+    cell: ({ name, isPaused, pauseEndMs, pausedGroups }) => (
       <>
-        <NameLink section="queues" name={name} /> {isPaused && <Badge tone="warn">Paused</Badge>}
+        <NameLink section="queues" name={name} />{" "}
+        {isPaused && (
+          <Badge tone="warn">
+            Paused{pauseEndMs !== undefined && `, ends ${formatRelative(pauseEndMs, Date.now())}`}
+          </Badge>
+        )}{" "}
+        {pausedGroups.count > 0 && (
+          <Badge tone="warn">
+            {textOfCount(pausedGroups)} {pausedGroups.count === 1 ? "group" : "groups"} paused
+          </Badge>
+        )}
       </>
     ),
   },
@@ -87,30 +100,35 @@ function waitOf({ oldestWaitMs, heldBack }: QueueSummary): ComponentChildren {
   );
 }
 
+function useQueueLoader(): (reader: Reader, named: Named) => Promise<TimedQueue> {
+  const { link } = useSession().client;
+  return async (reader, named) => await addPauseEnd(link, await loadQueue(reader, named));
+}
+
 export function QueueList({ isPreview }: ListProps): VNode {
+  const load = useQueueLoader();
   return (
-    <NamedList recipe="queue" title="Queues" load={loadQueue} columns={columns} isPreview={isPreview}>
+    <NamedList recipe="queue" title="Queues" load={load} columns={columns} isPreview={isPreview}>
       One appears here while it has items, batches, repeats or workers: <code>client.queue(name)</code>
     </NamedList>
   );
 }
 
 export function QueuePage({ name }: { readonly name: string }): VNode {
-  const polled = useLoad((reader) => loadQueue(reader, namedOf("queue", name)));
+  const load = useQueueLoader();
+  const polled = useLoad((reader) => load(reader, namedOf("queue", name)));
   return (
     <>
       <SubjectHeader kind="Queue" name={name}>
-        <ItemLookup />
-        {polled.data !== undefined && <PauseButton queue={polled.data} onChange={polled.refresh} />}
+        <ItemLookup prefix={polled.data?.prefix ?? ""} />
+        {polled.data !== undefined && (
+          <PauseButton queue={polled.data} isPaused={polled.data.isPaused} onChange={polled.refresh} />
+        )}
       </SubjectHeader>
       <WhenLoaded polled={polled}>
         {(queue) => (
           <>
-            {queue.isPaused && (
-              <Notice tone="warn" title="Paused">
-                Workers take no items. Running items finish, and items can still be added.
-              </Notice>
-            )}
+            <PauseNotices queue={queue} />
             <Counts queue={queue} />
             <StateTabs queue={queue} onChange={polled.refresh} />
           </>
@@ -131,6 +149,8 @@ function StateTabs({ queue, onChange }: ChangeProps): VNode {
   const id = params.get("id") ?? "";
   const scope = useScope();
   const hasItems = (state: string): boolean => state !== "batches" && state !== "repeats";
+  const { group } = scope;
+  const isUsable = !hasItems(current.state) || groupErrorOf(group) === undefined;
   const links = tabs.map(({ state, title }) => ({
     href: queueHref(queue.name, { state, ...scope }),
     isCurrent: state === current.state,
@@ -148,8 +168,14 @@ function StateTabs({ queue, onChange }: ChangeProps): VNode {
   return (
     <div class="stack queue-items">
       <Tabs label="States" tabs={links} />
-      {hasItems(current.state) && <ScopeBar />}
-      <current.Content key={JSON.stringify(scope)} queue={queue} onChange={onChange} />
+      {hasItems(current.state) && (
+        <ScopeBar>
+          {group !== undefined && isUsable && (
+            <GroupPauseButton key={group} queue={queue} group={group} onChange={onChange} />
+          )}
+        </ScopeBar>
+      )}
+      {isUsable && <current.Content key={JSON.stringify(scope)} queue={queue} onChange={onChange} />}
       {id !== "" && <ItemDialog key={id} queue={queue} id={id} onChange={onChange} />}
     </div>
   );

@@ -4,7 +4,7 @@
  */
 
 import type { ListedMember } from "../../../../client/api/members.ts";
-import { plural } from "../../../ui/format.ts";
+import { plural } from "../../../../client/inspect/format.ts";
 
 /** `matchIndex` is null while the voter's health is unknown. */
 export type VoterHealth = Pick<ListedMember, "id" | "healthy" | "matchIndex">;

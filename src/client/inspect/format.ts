@@ -48,7 +48,7 @@ export function formatRelative(atMs: number, nowMs: number): string {
   return seconds > 0 ? `in ${duration}` : `${duration} ago`;
 }
 
-/** `2030-01-31 12:00:00`, in the browser's time zone. */
+/** `2030-01-31 12:00:00`, in the local time zone. */
 export function formatTime(atMs: number): string {
   const local = new Date(atMs - new Date(atMs).getTimezoneOffset() * 60_000);
   return Number.isNaN(local.getTime()) ? "invalid time" : local.toISOString().slice(0, -5).replace("T", " ");

@@ -1,0 +1,42 @@
+/**
+ * @module
+ * The pauses of a queue and of its groups, with their ends.
+ */
+
+import { decodeUtf8 } from "../../base/bytes.ts";
+import { typeWithExpiries } from "../../base/http/listing-end.ts";
+import { pausedKey, pauseFolder } from "../../base/queue-format.ts";
+import { parseItem } from "../api/item.ts";
+import { Listings } from "../api/listing.ts";
+import type { ClusterLink } from "../call/cluster-link.ts";
+import { readPauseEnd } from "../recipes/queue/group-status.ts";
+import { decodeName } from "../recipes/queue/options/ordering-key.ts";
+import type { QueueSummary } from "./queues.ts";
+import type { Named } from "./scan.ts";
+
+export interface GroupPause {
+  readonly group: string;
+  /** In Unix milliseconds; Infinity for a pause without an end. */
+  readonly endMs: number;
+}
+
+export interface TimedQueue extends QueueSummary {
+  /** When the queue's pause ends, in Unix milliseconds. Undefined unless it has a timed one. */
+  readonly pauseEndMs: number | undefined;
+}
+
+export async function addPauseEnd(link: ClusterLink, queue: QueueSummary): Promise<TimedQueue> {
+  const endMs = queue.isPaused ? await readPauseEnd(link, queue.prefix + pausedKey) : undefined;
+  return { ...queue, pauseEndMs: Number.isFinite(endMs) ? endMs : undefined };
+}
+
+/** The first paused groups, in the order of their keys, which hold the ids in base64url. */
+export async function loadGroupPauses(link: ClusterLink, { prefix }: Named, limit: number): Promise<GroupPause[]> {
+  const folder = prefix + pauseFolder;
+  const shape = { call: "list", values: true, parse: parseItem, accept: typeWithExpiries } as const;
+  const pauses = await Array.fromAsync(new Listings(link).stream({ prefix: folder }, { limit }, shape));
+  return pauses.flatMap(({ key, expires }) => {
+    const group = decodeName(decodeUtf8(key)?.slice(folder.length));
+    return group === undefined ? [] : { group, endMs: expires?.getTime() ?? Number.POSITIVE_INFINITY };
+  });
+}
