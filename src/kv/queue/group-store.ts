@@ -51,6 +51,8 @@ export class GroupStore {
   readonly #hasControls: boolean;
   /** The groups that the command has read, unless they are idle. */
   readonly #groups = new Map<string, Group>();
+  /** The groups with `noRate` that the command has left idle. A take may then find that one had a further due item. */
+  readonly #idleWithoutRate = new Set<string>();
 
   constructor({ keys, now }: QueueDraft, pauses: Pauses) {
     this.#keys = keys;
@@ -83,6 +85,7 @@ export class GroupStore {
     }
     this.#keys.delete(groupFolder + name);
     this.#groups.delete(name);
+    if (group.noRate) this.#idleWithoutRate.add(name);
   }
 
   /** Whether these limits remove a rate. A ticket may also have one, which it got below version 19. */
@@ -108,7 +111,7 @@ export class GroupStore {
     const { concurrency = 1 } = ticket;
     const counters = { id: "", concurrency, places: 0, running: 0, since: this.#keys.revision, first: 1, last: 0 };
     const group = groupOf(name, counters, undefined);
-    group.noRate = this.removesRate(ticket);
+    group.noRate = this.#idleWithoutRate.delete(name) || this.removesRate(ticket);
     return group;
   }
 

@@ -114,6 +114,21 @@ describe("a group's changed limits", () => {
       release();
     });
 
+  it("get no rate back from an older item that became due while every worker was busy", async () => {
+    await add("1", limited(1));
+    await add("23", { ...limited(1), delay: "10s" });
+    const { runs } = stage.hold({ concurrency: 1 });
+    await stage.settle();
+    await stage.queue.updateGroup({ ...group, rate: null });
+    await stage.cluster.advance("11s");
+    for (const value of "123") {
+      expect(runs.at(-1)?.value).to.equal(value);
+      runs.at(-1)?.finish();
+      await stage.settle();
+    }
+    expect(await keys()).to.deep.equal([]);
+  });
+
   it("warn of a window that is rounded up by over a tenth", async () => {
     const warnings = await warningsDuring(async () => {
       await add("1", limited(1, "21ms"));
