@@ -1,7 +1,7 @@
 /**
  * @module
- * Groups, rates, batches and the ends of attempts beside a reference, on the node of `memoryCluster`. Attempts fail, workers and adders stop, crash and
- * are cut off, requests are delayed, and responses are lost.
+ * Groups, rates, pauses, batches and the ends of attempts beside a reference, on the node of `memoryCluster`. Attempts
+ * fail, workers and adders stop, crash and are cut off, requests are delayed, and responses are lost.
  */
 
 import { expect } from "chai";
@@ -10,6 +10,7 @@ import { testSeed } from "../../support/host/seed.ts";
 import { failureOf } from "../../support/until.ts";
 import { attemptBugs } from "./tenants/planted/attempts.ts";
 import { batchBugs } from "./tenants/planted/batches.ts";
+import { controlBugs } from "./tenants/planted/controls.ts";
 import { groupBugs, rateBugs } from "./tenants/planted/groups.ts";
 import { simulate } from "./tenants/simulation.ts";
 
@@ -32,6 +33,14 @@ const eventKinds = [
 const rateEvents = [
   ...["wait for a rate", "add to an idle group with a full window", "add without a rate in a full window"],
   ...["raised max in a full window", "changed per in a full window"],
+];
+const controlEvents = [
+  ...["in a group", "in a line", "in a batch"].map((item) => `slow stop ${item}`),
+  ...["job that ignores its signal", "addBatch of a cancelled batch", "second postponement"],
+  ...["update with a record", "update without a record"],
+  ...["shorter per in a full window", "removed rate in a full window"],
+  ...["timed pause", "endless pause", "resumption"].flatMap((call) => [`${call} of a group`, `${call} of the queue`]),
+  ...["wait for a group's pause", "pause within a longer one", "crash in a group"],
 ];
 
 describe("a queue's groups and batches under random steps", () => {
@@ -62,6 +71,19 @@ describe("a queue's groups and batches under random steps", () => {
     expect([...events]).to.include.members(["wait for a rate", "wait for the queue's rate"]);
   }).timeout(300_000);
 
+  it("do so while limits change, groups are paused, and cancelled jobs are slow to stop @slow", async () => {
+    const missing = new Set(controlEvents);
+    for (let seed = 1; seed <= 2 || (seed <= 6 && missing.size > 0); seed++)
+      for (const event of await simulate({ seed, steps: 100, hasRates: true, hasControls: true }))
+        missing.delete(event);
+    expect([...missing]).to.deep.equal([]);
+  }).timeout(300_000);
+
+  it("do so under globalConcurrency @slow", async () => {
+    const events = await simulate({ seed: 1, steps: 40, hasRates: true, hasControls: true, globalConcurrency: 3 });
+    expect([...events]).to.include("wait for globalConcurrency");
+  }).timeout(300_000);
+
   it("keep their rates while the workers' clocks are hours apart @slow", async () => {
     const events = await simulate({ seed: 1, steps: 80, hasRates: true, hasSkewedClocks: true });
     expect([...events]).to.include("wait for a rate");
@@ -85,9 +107,13 @@ describe("a queue's groups and batches under random steps", () => {
     expect([...(await simulate({ seed: 1, steps: 15, hasBacklog: true }))]).to.include("reached limit");
   }).timeout(300_000);
 
-  for (const { name, guarantee, run, plant } of [...groupBugs, ...rateBugs, ...batchBugs, ...attemptBugs])
+  const bugs = [...groupBugs, ...rateBugs, ...batchBugs, ...attemptBugs, ...controlBugs];
+  for (const { name, guarantee, orElse = [], run, plant } of bugs)
     it(`violate "${guarantee}" if ${name} @slow`, async () => {
       using _ = plant();
-      expect(await failureOf(simulate({ seed: 1, steps: 600, ...run }))).to.have.property("guarantee", guarantee);
+      const failure = await failureOf(simulate({ seed: 1, steps: 600, ...run }));
+      expect(failure)
+        .to.have.property("guarantee")
+        .oneOf([guarantee, ...orElse], String(failure));
     }).timeout(120_000);
 });

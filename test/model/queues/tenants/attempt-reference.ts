@@ -4,6 +4,7 @@
  */
 
 import { isDelayed, parsePositionTime } from "../../../../src/base/queue-format.ts";
+import type { Job } from "../../../../src/client/index.ts";
 import type { Running, Waiting } from "../../../../src/client/recipes/queue/layout.ts";
 import type { Commit } from "./commit.ts";
 import { check, checkEqual, receiptFolder } from "./guarantees.ts";
@@ -27,6 +28,7 @@ interface Attempt {
   readonly running: Running;
   /** The error of an earlier attempt. */
   readonly error: string | undefined;
+  readonly postponements: number;
   isOrphan?: true;
   end?: End;
   hasReceipt?: boolean;
@@ -43,6 +45,7 @@ export class AttemptReference {
   readonly #bySlot = new Map<string, Attempt>();
   /** By id, the record with which an item has returned from its last attempt. */
   readonly #returned = new Map<string, Waiting>();
+  readonly #postponements = new Map<string, number>();
   /** The ids that have a pending value. */
   readonly #pending = new Set<string>();
 
@@ -63,7 +66,10 @@ export class AttemptReference {
     }
     for (const attempt of ended) this.#checkReceipt(attempt);
     for (const folder of ["item/", "dead/"])
-      for (const id of commit.folder(folder).puts.keys()) this.#returned.delete(id);
+      for (const id of commit.folder(folder).puts.keys()) {
+        this.#returned.delete(id);
+        this.#postponements.delete(id);
+      }
     for (const [slot, json] of running.puts) this.#take(slot, JSON.parse(json) as Running, commit);
   }
 
@@ -71,6 +77,17 @@ export class AttemptReference {
   isSuperseded({ id, fence }: Pick<EndingCall, "id" | "fence">): boolean {
     const attempt = this.#attempts.get(`${fence}/${id}`);
     return (attempt?.end ?? attempt?.isOrphan) !== undefined || this.#pending.has(id);
+  }
+
+  postponementsOf(id: string): number {
+    return this.#postponements.get(id) ?? 0;
+  }
+
+  /** No job of another queue is postponed. */
+  checkJob({ id, fence, postponements }: Job): void {
+    const expected = this.#attempts.get(`${fence}/${id}`)?.postponements ?? 0;
+    checkEqual("an item counts its postponements", postponements, expected);
+    if (expected > 1) this.#events.add("second postponement");
   }
 
   /** Call it after `apply` of all commits before the call's end. */
@@ -100,6 +117,7 @@ export class AttemptReference {
     }));
     const record = records.find(({ waiting }) => waiting.id === id);
     if (record !== undefined) this.#returned.set(id, record.waiting);
+    if (record?.waiting.isPostponed) this.#postponements.set(id, attempt.postponements + 1);
     if (attempt.isOrphan) attempt.end = { kind: "crash" };
     else if (commit.folder("cancelled/").puts.has(slot)) attempt.end = { kind: "cancel" };
     else if (commit.folder("dead/").puts.has(id)) attempt.end = { kind: "death" };
@@ -114,7 +132,7 @@ export class AttemptReference {
     const { attempts = 0, error } = this.#returned.get(running.id) ?? {};
     const detail = `${running.id} starts attempt ${running.attempt} after ${attempts}`;
     check("a wait for a rate costs others nothing", running.attempt === attempts + 1, detail);
-    const attempt = { running, error };
+    const attempt = { running, error, postponements: this.postponementsOf(running.id) };
     this.#bySlot.set(slot, attempt);
     this.#attempts.set(`${revision}/${running.id}`, attempt);
   }
@@ -140,7 +158,8 @@ export class AttemptReference {
     const { waiting, dueAt, now } = end;
     const counted = { ...own, postponements: (own?.postponements ?? 0) + 1 };
     checkEqual(guarantee, [waiting.attempts, waiting.own, waiting.priority], [attempt - 1, counted, priority]);
-    check(guarantee, waiting.error === undefined || waiting.error === error, `${id} has the error ${waiting.error}`);
+    check(guarantee, waiting.error === error, `${id} has the error ${waiting.error}`);
+    check("an item counts its postponements", waiting.isPostponed === true, `${id} does not show as postponed`);
     checkEqual("an item starts when it is due", Math.max(dueAt, now), Math.max(until, now));
     if (attempt > 1) this.#events.add("postponement after a failure");
   }

@@ -23,6 +23,8 @@ interface Batch {
   /** Whether `cancelBatch` has been called, and how many items it has kept from being added. */
   isCancelled: boolean;
   dropped: number;
+  /** Whether `cancelBatch` has certainly found it unfinished. */
+  isMarked: boolean;
   /** Whether a client of 0.13 has replaced one of its items. */
   mayMiscount: boolean;
 }
@@ -55,6 +57,7 @@ export class BatchReference {
       isFinished: false,
       isCancelled: false,
       dropped: 0,
+      isMarked: false,
       mayMiscount: false,
     });
     if (total === 0) this.#events.add("empty batch");
@@ -74,8 +77,15 @@ export class BatchReference {
     return ids;
   }
 
-  get(id: string): Readonly<Pick<Batch, "total" | "calls" | "isFinished" | "isCancelled" | "dropped">> | undefined {
+  get(
+    id: string,
+  ): Readonly<Pick<Batch, "total" | "calls" | "isFinished" | "isCancelled" | "isMarked" | "dropped">> | undefined {
     return this.#batches.get(id);
+  }
+
+  /** The batch that waits for this item. */
+  awaiting(value: Value): Pick<Batch, "calls" | "isMarked"> | undefined {
+    return this.#batches.values().find(({ open }) => open.has(value));
   }
 
   cancel(id: string): void {
@@ -165,6 +175,7 @@ export class BatchReference {
     if (!batch.isCancelled || missing === 0 || stored.removed !== counts.removed + missing) return;
     counts.removed += missing;
     batch.dropped = missing;
+    batch.isMarked = true;
     this.#events.add("cancelled batch that was partly added");
   }
 }

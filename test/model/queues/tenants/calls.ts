@@ -13,6 +13,7 @@ import { QueueLayout, uniqueName } from "../../../../src/client/recipes/queue/la
 import type { SimulatedProcess, SimulatedProcesses } from "../../../support/client/simulated-processes.ts";
 import { sleep } from "../simulation.ts";
 import { BatchCalls, expectNotFound } from "./batch-calls.ts";
+import { ControlCalls } from "./control-calls.ts";
 import { check, finallyQueues, mainQueue, type Value } from "./guarantees.ts";
 import { NewItems } from "./new-items.ts";
 import type { Reference } from "./reference.ts";
@@ -24,6 +25,7 @@ export class Calls {
   /** Checks what the last call has promised, once the reference has seen its commits. */
   verify: (() => void) | undefined;
   readonly batches: BatchCalls;
+  readonly controls: ControlCalls;
   readonly #reference: Reference;
   readonly #random: Random;
   readonly #run: Run;
@@ -35,6 +37,11 @@ export class Calls {
     this.#run = run;
     this.#newItems = new NewItems(processes.clock, random, run);
     this.batches = new BatchCalls(processes, reference, random, this.#newItems);
+    this.controls = new ControlCalls(reference, random, this.#newItems, this.batches);
+  }
+
+  get groupIds(): readonly string[] {
+    return this.#newItems.groupIds;
   }
 
   step(caller: SimulatedProcess): Promise<unknown> {
@@ -42,7 +49,8 @@ export class Calls {
     const queue = caller.client.queue<Value>(mainQueue);
     const batchId = random.pick([...finallyQueues.keys()]);
     const isCrowded = this.#reference.items.size > 30;
-    const { hasOldClient, hasSkewedClocks } = this.#run;
+    const { hasOldClient, hasSkewedClocks, hasControls } = this.#run;
+    const { isPaused } = this.#reference;
     const calls: [weight: number, call: () => Promise<unknown>][] = [
       [isCrowded ? 1 : 6, () => this.#add(caller)],
       [isCrowded ? 0 : 3, () => queue.addMany(this.#newItems.many(8, random.pick(this.#newItems.groupIds)))],
@@ -57,7 +65,8 @@ export class Calls {
       [2, () => queue.cancel(this.#idIn(random.pick(["running", "running", "orphan", "waiting"])))],
       [2, () => queue.retry(this.#idIn(random.pick(["dead", "dead", "waiting"])), { now: true }).catch(expectNotFound)],
       [isCrowded ? 3 : 1, () => (random.below(3) === 0 ? queue.clear("dead") : this.#clearWaiting(caller))],
-      [this.#reference.isPaused ? 10 : 1, () => (this.#reference.isPaused ? queue.resume() : queue.pause())],
+      [hasControls ? 0 : isPaused ? 10 : 1, () => (isPaused ? queue.resume() : queue.pause())],
+      [hasControls ? 24 : 0, () => this.controls.step(caller)],
       [hasOldClient ? 5 : 0, () => this.#replaceAsOldClient(caller)],
     ];
     this.verify = undefined;
@@ -86,6 +95,7 @@ export class Calls {
   async complete(caller: SimulatedProcess): Promise<void> {
     await caller.client.queue(mainQueue).unrepeat(repeatId);
     await this.batches.complete(caller);
+    if (this.#run.hasControls) await this.controls.complete(caller);
   }
 
   /** Ids recur, so an item may take the place of a dead or done one of another group. */

@@ -40,6 +40,7 @@ export class CancelReference {
     if (call === undefined) return;
     const isMember = item.value.batch?.id === call.id;
     check(guarantee, isMember && item.state !== "dead", `it removes ${item.state} item ${item.value.serial}`);
+    Object.assign(this.#batches.awaiting(item.value) ?? {}, { isMarked: true });
     call.removed += 1;
     call.lastRemoval = commit;
   }

@@ -8,6 +8,7 @@ import { BalsaError, type Job, PermanentError } from "../../../../src/client/ind
 import type { SimulatedProcess } from "../../../support/client/simulated-processes.ts";
 import type { EndingCall } from "./attempt-reference.ts";
 import { receiptFolder, type Value } from "./guarantees.ts";
+import type { RunTimes } from "./stop-reference.ts";
 
 type Call = "done" | "postpone" | "postpone and done" | "tx.done" | "tx.done in doubt";
 export type RunEnd = "return" | "error" | "permanent" | "abort" | Call;
@@ -19,7 +20,8 @@ export const runEnds: readonly RunEnd[] = [
 ];
 
 export interface JobListener {
-  onJob(value: Value, job: Job): void;
+  onJob(value: Value, job: Job, times?: RunTimes): void;
+  isCancelled(job: Job): boolean;
   onCall(value: Value, call: EndingCall): void;
   /** The worker has reported a failure of an attempt that was postponed. */
   onFalseReport(error: unknown): void;

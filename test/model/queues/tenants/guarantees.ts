@@ -32,6 +32,17 @@ export type Guarantee =
   | "the front of a line stays its front"
   | "a repeat's item blocks later ticks"
   | "clear removes the items that wait"
+  | "a cancelled job's signal fires within a second"
+  | "a cancelled job counts in its group"
+  | "a cancelled job counts in globalConcurrency"
+  | "a line waits for a cancelled job"
+  | "finally waits for a cancelled job"
+  | "addBatch rejects a cancelled batch"
+  | "updateGroup changes only a record"
+  | "group shows the limits"
+  | "group shows what holds it"
+  | "no item is taken in a pause"
+  | "an item counts its postponements"
   | "a drained queue has no key";
 
 export class Violation extends Error {
@@ -62,6 +73,28 @@ export const receiptFolder = "receipts/";
 export const cancellingKey = "cancelling";
 /** Gets a `Cancellation` once that call has ended. */
 export const cancelledKey = "cancelled";
+/** Gets a `PauseMark` before and after each call that pauses or resumes. */
+export const pauseKey = "pause";
+/** Gets an `UpdateMark` in the commit of `updateGroup`. */
+export const updateKey = "update";
+
+export interface PauseMark {
+  readonly kind: "pause" | "resume";
+  readonly group?: string | undefined;
+  readonly forMs?: number | undefined;
+  readonly isResolved: boolean;
+}
+
+export interface UpdateMark {
+  readonly group: GroupOptions;
+  readonly hasRecord: boolean;
+}
+
+export interface GroupOptions {
+  readonly id: string;
+  readonly concurrency: number;
+  readonly rate?: Rate | null | undefined;
+}
 
 export interface Cancellation {
   readonly id: string;
@@ -84,7 +117,7 @@ export interface BatchCall {
 export interface Value {
   /** Grows with the order in which one call lists its items. */
   readonly serial?: number;
-  readonly group?: { readonly id: string; readonly concurrency: number; readonly rate?: Rate | undefined } | undefined;
+  readonly group?: GroupOptions | undefined;
   readonly orderingKey?: string | undefined;
   readonly isTick?: true;
   /** When its delay ends. */

@@ -15,7 +15,7 @@ export interface Item {
   /** The limits that it may give an idle group. */
   limits: readonly number[];
   /** The rates that it may give an idle group. */
-  readonly rates: Set<Rate | undefined>;
+  readonly rates: Set<Rate | null | undefined>;
   starts: number;
   /** Whether it is dead if its current attempt fails. */
   isLastAttempt?: boolean;

@@ -7,7 +7,7 @@
 
 import type { Random } from "../../../../scripts/stage/random.ts";
 import type { Clock } from "../../../../src/base/async/clock.ts";
-import type { Rate, Value } from "./guarantees.ts";
+import type { GroupOptions, Rate, Value } from "./guarantees.ts";
 import type { Run } from "./run.ts";
 
 export interface NewItem extends Pick<Value, "group" | "orderingKey"> {
@@ -60,16 +60,24 @@ export class NewItems {
     return { value, group, orderingKey, attempts, backoff, at: at === undefined ? undefined : new Date(at) };
   }
 
-  #group(id: string): Value["group"] {
+  /** For `updateGroup`. Later adds keep their own limits. */
+  otherLimits(id: string): GroupOptions {
+    const random = this.#random;
+    const rate = id === unratedId ? undefined : random.pick([undefined, null, this.#rate(), this.#rate()]);
+    return { id, concurrency: id === serialId ? 1 : 1 + random.below(3), rate };
+  }
+
+  #group(id: string): GroupOptions {
     const random = this.#random;
     if (id !== serialId && random.below(8) === 0) this.#limits.set(id, 1 + random.below(3));
     const concurrency = this.#limits.get(id) ?? 1;
     if (!this.#run.hasRates || id === unratedId || random.below(8) === 0) return { id, concurrency };
     if (random.below(5) === 0) this.#rates.delete(id);
-    const draw = (): Rate => ({
-      max: random.pick([1, 2, 4]),
-      per: random.pick(["700ms", "1500ms", "3000ms"] as const),
-    });
-    return { id, concurrency, rate: this.#rates.getOrInsertComputed(id, draw) };
+    if (this.#run.hasControls && random.below(10) === 0) return { id, concurrency, rate: null };
+    return { id, concurrency, rate: this.#rates.getOrInsertComputed(id, () => this.#rate()) };
+  }
+
+  #rate(): Rate {
+    return { max: this.#random.pick([1, 2, 4]), per: this.#random.pick(["700ms", "1500ms", "3000ms"] as const) };
   }
 }

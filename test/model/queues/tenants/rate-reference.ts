@@ -10,7 +10,8 @@ import { check, type Rate } from "./guarantees.ts";
 import { type Item, isActive } from "./item.ts";
 
 interface State {
-  readonly rate: Rate | undefined;
+  /** Null once it was removed. */
+  readonly rate: Rate | null | undefined;
   /** The times of the last window, and its starts. */
   readonly startsAt: number;
   readonly endsAt: number;
@@ -31,7 +32,20 @@ export class RateReference {
   }
 
   get mayHaveRate(): boolean {
-    return this.#states.some(({ rate }) => rate !== undefined);
+    return this.#states.some(({ rate }) => Boolean(rate));
+  }
+
+  get possibleRates(): (Rate | undefined)[] {
+    return this.#states.map(({ rate }) => rate ?? undefined);
+  }
+
+  /** For each possible state, the end of its window if that is full, or else 0. */
+  fullUntil(now: number): number[] {
+    return this.#states.map((state) => (isFull(state, now) ? state.endsAt : 0));
+  }
+
+  mustBeOpen(now: number): boolean {
+    return this.#states.every(({ endsAt }) => now < endsAt);
   }
 
   /** The times at which the last window may end. */
@@ -47,13 +61,13 @@ export class RateReference {
     return this.#states.some((state) => isFull(state, now));
   }
 
-  /** For an add. `isBusy`: the group is certainly not idle. `isDue`: the item joins it at once. */
-  add(rate: Rate | undefined, { isBusy, isDue }: Readonly<Record<"isBusy" | "isDue", boolean>>, now: number): void {
+  /** For an add or an update. `isBusy`: the group is certainly not idle. `isDue`: the item joins it at once. */
+  add(rate: State["rate"], { isBusy, isDue }: Readonly<Record<"isBusy" | "isDue", boolean>>, now: number): void {
     this.#update((state) => {
       const isOpen = now < state.endsAt;
       if (isOpen) this.#noteChange(state, rate, now);
-      if (isOpen && rate !== undefined)
-        return [{ ...state, rate, endsAt: Math.min(state.endsAt, state.startsAt + perMsOf(rate)) }];
+      if (rate === null && (isBusy || isOpen || isDue)) return [{ rate, ...withoutWindow }];
+      if (isOpen && rate) return [{ ...state, rate, endsAt: Math.min(state.endsAt, state.startsAt + perMsOf(rate)) }];
       if (isBusy || isOpen) return [{ ...state, rate: rate ?? state.rate }];
       return isDue && rate !== undefined ? [{ ...state, rate }] : [state, { ...state, rate }];
     });
@@ -83,24 +97,26 @@ export class RateReference {
     check("no window has more than max starts", this.#states.length > 0, detail);
   }
 
-  #noteChange(state: State, rate: Rate | undefined, now: number): void {
-    if (state.rate === undefined || !isFull(state, now)) return;
+  #noteChange(state: State, rate: State["rate"], now: number): void {
+    if (!state.rate || !isFull(state, now)) return;
+    if (rate && state.startsAt + perMsOf(rate) < state.endsAt) this.#events.add("shorter per in a full window");
     if (rate === undefined) this.#events.add("add without a rate in a full window");
+    else if (rate === null) this.#events.add("removed rate in a full window");
     else if (rate.max > state.starts) this.#events.add("raised max in a full window");
     else if (rate.per !== state.rate.per) this.#events.add("changed per in a full window");
   }
 
   #update(next: (state: State) => State[]): void {
     const keyOf = ({ rate, startsAt, endsAt, starts }: State): string =>
-      [rate?.max, rate?.per, startsAt, endsAt, starts].join();
+      [rate === null, rate?.max, rate?.per, startsAt, endsAt, starts].join();
     this.#states = [...new Map(this.#states.flatMap(next).map((state) => [keyOf(state), state])).values()];
   }
 }
 
-function perMsOf({ per }: Rate): number {
+export function perMsOf({ per }: Rate): number {
   return Number.parseInt(per, 10);
 }
 
 function isFull({ rate, endsAt, starts }: State, now: number): boolean {
-  return rate !== undefined && now < endsAt && starts >= rate.max;
+  return now < endsAt && starts >= (rate?.max ?? Infinity);
 }

@@ -11,13 +11,26 @@ import { BatchReference, type Stored } from "./batch-reference.ts";
 import { CancelReference } from "./cancel-reference.ts";
 import type { Commit } from "./commit.ts";
 import { GroupReference } from "./group-reference.ts";
-import { check, mainQueue, otherQueue, type Rate, type Value } from "./guarantees.ts";
+import {
+  check,
+  mainQueue,
+  otherQueue,
+  type PauseMark,
+  pauseKey,
+  type Rate,
+  type UpdateMark,
+  updateKey,
+  type Value,
+} from "./guarantees.ts";
 import { type Item, type Shortfall, shortfallOf } from "./item.ts";
+import { PauseReference } from "./pause-reference.ts";
 import { RateReference } from "./rate-reference.ts";
+import { StopReference } from "./stop-reference.ts";
 
 interface Conditions {
   /** The rate of all workers. */
   readonly queueRate: Rate | undefined;
+  readonly globalConcurrency: number | undefined;
   readonly hasEqualClocks: boolean;
 }
 
@@ -31,16 +44,24 @@ export class Reference {
   readonly groups: GroupReference;
   readonly batches: BatchReference = new BatchReference(this.events);
   readonly attempts: AttemptReference = new AttemptReference(this.events);
+  readonly pauses: PauseReference = new PauseReference(this.events);
+  readonly stops: StopReference = new StopReference(this.events);
+  /** That of the last commit. */
+  revision = 0;
+  readonly #runningMax: number;
   readonly #cancellations = new CancelReference(this.items, this.batches, this.events);
   readonly #queueRate: RateReference;
   /** By slot, the id of its item. */
   readonly #running = new Map<string, string>();
+  /** By slot, the revision of its take. */
+  readonly #fences = new Map<string, number>();
   /** The items that wait for a place, or behind the front of their line. */
   readonly #behind = new WeakSet<Item>();
   #lastTick = "";
 
-  constructor({ queueRate, hasEqualClocks }: Conditions) {
-    this.groups = new GroupReference(this.items, this.events, hasEqualClocks);
+  constructor({ queueRate, globalConcurrency = Infinity, hasEqualClocks }: Conditions) {
+    this.groups = new GroupReference(this.items, this.events, this.pauses, hasEqualClocks);
+    this.#runningMax = globalConcurrency;
     this.#queueRate = new RateReference("the queue", this.events, queueRate);
   }
 
@@ -61,11 +82,16 @@ export class Reference {
 
   /** Throws a `Violation`. */
   apply(commit: Commit): void {
+    this.revision = commit.revision;
     this.attempts.apply(commit);
     this.#cancellations.applyMarks(commit);
+    for (const json of commit.below(pauseKey).puts.values())
+      this.pauses.apply(JSON.parse(json) as PauseMark, commit.now);
     this.#applyRecords(commit);
     const returned = this.#applyEnds(commit);
     this.groups.reopen(commit.now);
+    for (const json of commit.below(updateKey).puts.values())
+      this.groups.update(JSON.parse(json) as UpdateMark, commit.now);
     this.#applyAdditions(commit);
     this.#applyPositions(commit, returned);
     if (this.hasStopping) for (const item of this.items.values()) item.overtaken = undefined;
@@ -79,11 +105,23 @@ export class Reference {
 
   /** An item that has to start, if a worker has a free slot. */
   shortfall(now: number): Shortfall | undefined {
-    const shortfalls = this.groups.shortfalls(now);
-    if (this.isPaused || this.hasStopping) return undefined;
+    const attempts = this.stops.mayHold(now);
+    const stopping = attempts.map(({ value }) => value);
+    const shortfalls = this.groups.shortfalls(
+      attempts.map(({ group }) => group),
+      now,
+    );
+    if (this.isPaused && !this.pauses.hasQueueResumed(now)) return undefined;
+    if (this.#running.size + stopping.length >= this.#runningMax)
+      return void this.events.add("wait for globalConcurrency");
     if (this.#queueRate.mayBeFull(now)) return void this.events.add("wait for the queue's rate");
+    const mayWait = ({ orderingKey, finallyOf }: Value): boolean =>
+      stopping.some(
+        (other) =>
+          (orderingKey && other.orderingKey === orderingKey) || (finallyOf && other.batch?.id === finallyOf.id),
+      );
     const isPlain = (item: Item): boolean =>
-      (item.value.group ?? item.formerGroup) === undefined && this.#frontOf(item) === item;
+      (item.value.group ?? item.formerGroup) === undefined && this.#frontOf(item) === item && !mayWait(item.value);
     const detail = shortfallOf([...this.items.values().filter(isPlain)], Infinity, this.items, now);
     if (detail !== undefined) shortfalls.push({ guarantee: "an item starts when it is due", detail });
     const other = shortfalls.find(({ guarantee }) => guarantee !== "the rate is reached");
@@ -117,7 +155,7 @@ export class Reference {
       const item = this.items.get(id);
       this.#running.delete(slot);
       if (item === undefined) continue;
-      if (commit.folder("cancelled/").puts.has(slot)) this.note(item.value, "cancel");
+      if (commit.folder("cancelled/").puts.has(slot)) this.#cancel(`${this.#fences.get(slot)}/${id}`, item, commit.now);
       else if (item.state === "running") acknowledged.add(id);
       ended.add(id);
       item.mayBeSuspect ||= item.state === "orphan";
@@ -135,6 +173,18 @@ export class Reference {
       if (item !== undefined) this.#putLast(id, item);
     }
     return ended;
+  }
+
+  #cancel(name: string, { value, state, formerGroup }: Item, at: number): void {
+    this.note(value, "cancel");
+    this.stops.cancel({
+      name,
+      value,
+      group: value.group?.id ?? formerGroup,
+      at,
+      isOrphan: state === "orphan",
+      batchCall: this.batches.awaiting(value)?.calls[0],
+    });
   }
 
   #delete(id: string, end: "done" | "removed", commit: Commit): void {
@@ -195,7 +245,11 @@ export class Reference {
       const { id, attempt, attemptsMax } = JSON.parse(json) as Running;
       const item = this.#move(id, "running", "take");
       this.#running.set(slot, id);
+      this.#fences.set(slot, commit.revision);
       if (item === undefined) continue;
+      const isPaused = [undefined, item.value.group?.id].some((group) => this.pauses.mustHold(group, commit.now));
+      check("no item is taken in a pause", !isPaused, `${id} starts`);
+      this.stops.checkLine(item.value, commit.now);
       check("an item starts when it is due", item.dueAt <= commit.now, `${id} starts before ${item.dueAt}`);
       check("the front of a line stays its front", this.#frontOf(item) === item, `${id} is not the front`);
       this.#cancellations.start(item);
@@ -203,7 +257,11 @@ export class Reference {
       this.#behind.delete(item);
       taken.push(Object.assign(item, { isLastAttempt: attempt >= attemptsMax }));
     }
-    this.groups.start(taken, commit.now);
+    if (taken.length === 0) return;
+    const stopping = this.stops.holding(commit.now).map(({ group }) => group);
+    const all = stopping.length + [...this.items.values()].filter(({ state }) => state === "running").length;
+    check("a cancelled job counts in globalConcurrency", all <= this.#runningMax, `${all} jobs run`);
+    this.groups.start(taken, stopping, commit.now);
     for (const item of taken) Object.assign(item, { dueAt: 0, isFresh: false, starts: item.starts + 1 });
   }
 

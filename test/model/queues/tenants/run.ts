@@ -18,6 +18,9 @@ export interface Run {
   readonly hasFewSlots?: boolean;
   /** Whether two of the groups have rates. */
   readonly hasRates?: boolean;
+  /** Whether limits change, groups are paused, and cancelled jobs are slow to stop. It needs `hasRates`. */
+  readonly hasControls?: boolean;
+  readonly globalConcurrency?: number;
   /** The rate of all workers. */
   readonly queueRate?: Rate;
   /** Whether the workers' clocks are hours apart. No item is then delayed, since that depends on them. */

@@ -11,13 +11,13 @@ import { Calls } from "./calls.ts";
 import { Commit } from "./commit.ts";
 import type { JobListener } from "./endings.ts";
 import { check, checkEqual, finallyQueues, mainQueue, otherQueue, type Value } from "./guarantees.ts";
-import { checkBatchListing, checkDelayed } from "./listings.ts";
+import { checkBatchListing, checkDelayed, checkGroup, checkPostponed } from "./listings.ts";
+import { pauseLagMs } from "./pause-reference.ts";
 import { Reference } from "./reference.ts";
 import type { Run } from "./run.ts";
-import { Workers } from "./workers.ts";
+import type { RunTimes } from "./stop-reference.ts";
+import { recoveryMsMax, Workers } from "./workers.ts";
 
-/** Longer than a worker takes to repeat a request, or to register again after an outage. */
-const recoveryMsMax = 8_000;
 const drainedItemsMax = 100;
 const drainStepsMax = 400;
 const calmSteps = 24;
@@ -29,9 +29,11 @@ export function simulate(run: Run): Promise<ReadonlySet<string>> {
     const simulation = new Simulation(processes, run);
     if (run.hasBacklog) await simulation.flood();
     if (run.hasLargeBatches) await simulation.cancelLargeBatches();
-    if (run.hasRates) await simulation.runCalmly();
+    if (run.hasControls) await simulation.controlCalmly();
+    else if (run.hasRates) await simulation.runCalmly();
     for (let step = 0; step < run.steps; step++) await simulation.step();
-    if (run.hasRates) await simulation.recover().then(() => simulation.runCalmly());
+    if (run.hasRates) await simulation.recover();
+    if (run.hasRates) await (run.hasControls ? simulation.controlCalmly() : simulation.runCalmly());
     return await simulation.finish();
   });
 }
@@ -42,6 +44,7 @@ class Simulation implements JobListener {
   readonly #reference: Reference;
   readonly #calls: Calls;
   readonly #workers: Workers;
+  readonly #hasControls: boolean;
   readonly #caller: SimulatedProcess;
   /** Has no faults. */
   readonly #observer: SimulatedProcess;
@@ -54,7 +57,9 @@ class Simulation implements JobListener {
   constructor(processes: SimulatedProcesses, run: Run) {
     this.#processes = processes;
     this.#random = new Random(run.seed);
-    this.#reference = new Reference({ queueRate: run.queueRate, hasEqualClocks: !run.hasSkewedClocks });
+    const { queueRate, globalConcurrency, hasSkewedClocks, hasControls = false } = run;
+    this.#hasControls = hasControls;
+    this.#reference = new Reference({ queueRate, globalConcurrency, hasEqualClocks: !hasSkewedClocks });
     this.#caller = processes.add();
     this.#observer = processes.add();
     this.#calls = new Calls(processes, this.#reference, this.#random, run);
@@ -64,13 +69,22 @@ class Simulation implements JobListener {
     this.#watch().catch(() => undefined);
   }
 
-  onJob(value: Value, job: Job): void {
+  onJob(value: Value, job: Job, times?: RunTimes): void {
+    const { stops, attempts } = this.#reference;
+    const now = this.#processes.clock.now();
+    if (times !== undefined) stops.addRun(job, times);
     this.#checks.push(() => {
       checkEqual("a job shows its group and batch", job.group, value.group?.id);
       // A client of 0.13 leaves the item in its batch.
       if (!value.isReplacement) checkEqual("a job shows its group and batch", job.batchId, value.batch?.id);
       this.#reference.batches.checkJob(value, job.batch);
+      stops.checkLastStep(value, now);
+      attempts.checkJob(job);
     });
+  }
+
+  isCancelled(job: Job): boolean {
+    return this.#reference.stops.isCancelled(job);
   }
 
   readonly onCall: JobListener["onCall"] = (value, call) => {
@@ -110,13 +124,18 @@ class Simulation implements JobListener {
     this.#calls.verify?.();
     const queue = this.#observer.client.queue<Value>(mainQueue);
     if (random.below(5) === 0) await checkBatchListing(queue, this.#reference, random.pick([...finallyQueues.keys()]));
+    if (this.#hasControls) await this.#checkStatus();
     if (random.below(2) === 0) await this.#awaitStarts();
   }
 
   /** Ends all faults, and their effects. */
   async recover(): Promise<void> {
     for (const process of this.#workers.processes) process.onNext(() => false, "delay");
-    await advanceUntil(this.#processes.clock, this.#observer.client.queue(mainQueue).resume());
+    const observer = this.#observer;
+    const resumed = this.#hasControls
+      ? this.#calls.controls.complete(observer)
+      : observer.client.queue(mainQueue).resume();
+    await advanceUntil(this.#processes.clock, resumed);
     await this.#advance(recoveryMsMax);
   }
 
@@ -126,18 +145,29 @@ class Simulation implements JobListener {
     await advanceUntil(clock, this.#calls.fill(this.#observer));
     for (let step = 0; step < calmSteps; step++) {
       this.#workers.endRuns(0.8, ["return", "return", "done", "error"]);
-      await this.#advance(0);
-      const [start, takes] = [clock.now(), this.#workers.takes];
-      const mayWake =
-        this.#reference.hasStopping ||
-        this.#reference.wakeTimes.some((time) => time >= start && time <= start + pollMs);
-      await this.#advance(pollMs);
-      // A watch that has just been opened reports a commit a little later.
-      const polls = mayWake || this.#changedAt > start - pollMs ? 0 : this.#workers.takes - takes;
-      check("workers do not poll", polls === 0, `${polls} takes are sent while nothing changes`);
+      await this.#rest();
       await this.#awaitStarts(pollMs);
     }
     await checkDelayed(this.#observer.client.queue<Value>(mainQueue), this.#reference, clock.now());
+  }
+
+  /** Without faults, items start within a second of the end of a pause, or of a cancelled run. */
+  async controlCalmly(): Promise<void> {
+    const { clock } = this.#processes;
+    const [{ stops }, { controls }] = [this.#reference, this.#calls];
+    stops.isCalm = true;
+    for (let step = 0; step < calmSteps; step++) {
+      await advanceUntil(clock, controls.topUp(this.#observer));
+      await this.#advance(0);
+      await advanceUntil(clock, controls.next(this.#observer));
+      await this.#rest();
+      await this.#checkStatus();
+      await this.#awaitStarts(pauseLagMs);
+      this.#workers.endRuns(0.4, ["return", "done", "error", "postpone"]);
+      for (let rests = 0; rests < 3; rests++) await this.#rest();
+      await this.#awaitStarts(pauseLagMs);
+    }
+    stops.isCalm = false;
   }
 
   async finish(): Promise<ReadonlySet<string>> {
@@ -145,7 +175,7 @@ class Simulation implements JobListener {
     const { items, keys, events } = this.#reference;
     const queue = this.#observer.client.queue(mainQueue);
     if (items.size > drainedItemsMax) await advanceUntil(clock, queue.clear("waiting"));
-    await advanceUntil(clock, Promise.all([queue.resume(), this.#calls.complete(this.#observer)]));
+    await advanceUntil(clock, Promise.all([this.#hasControls || queue.resume(), this.#calls.complete(this.#observer)]));
     // The records of batches and repeats expire later. The queue keeps its rate, and the keys that wake workers.
     const isLasting = (key: string): boolean =>
       !/\/(?:done|kept|cancelled|worker|repeat\/last)\/|\/(?:counts|changed|repeats|rate)$/.test(key);
@@ -159,6 +189,34 @@ class Simulation implements JobListener {
     const left = [...keys].filter(isLasting);
     check("a drained queue has no key", left.length === 0, left.join(", "));
     return events;
+  }
+
+  /** Lets time pass without a call. */
+  async #rest(): Promise<void> {
+    await this.#advance(0);
+    const { hasStopping, wakeTimes, pauses } = this.#reference;
+    const [start, takes] = [this.#processes.clock.now(), this.#workers.takes];
+    const end = start + pollMs;
+    const mayWake = hasStopping || pauses.mayWake(start, end) || wakeTimes.some((time) => time >= start && time <= end);
+    await this.#advance(pollMs);
+    // A watch that has just been opened reports a commit a little later. A worker that starts several items may pause.
+    const quietMs = this.#hasControls ? 2 * pollMs : pollMs;
+    const hasChanged = Math.max(this.#changedAt, this.#workers.settledAt) > start - quietMs;
+    const polls = mayWake || hasChanged ? 0 : this.#workers.takes - takes;
+    check("workers do not poll", polls === 0, `${polls} takes are sent while nothing changes after ${start}`);
+  }
+
+  /** A worker that is starting items may commit during these reads, which then prove nothing. */
+  async #checkStatus(): Promise<void> {
+    const [queue, reference] = [this.#observer.client.queue<Value>(mainQueue), this.#reference];
+    const { revision } = reference;
+    try {
+      for (const id of this.#calls.groupIds) await checkGroup(queue, reference, id, this.#processes.clock.now());
+      await checkPostponed(queue, reference);
+    } catch (cause) {
+      await this.#advance(0);
+      if (reference.revision === revision) throw cause;
+    }
   }
 
   async #awaitStarts(waitMsMax = recoveryMsMax): Promise<void> {
@@ -176,6 +234,7 @@ class Simulation implements JobListener {
     for (const commit of this.#commits.splice(0)) reference.apply(commit);
     reference.groups.endCommit(reference.keys, this.#processes.clock.now());
     for (const each of this.#checks.splice(0)) each();
+    reference.stops.checkSignals(this.#processes.clock.now());
     const queue = this.#observer.client.queue(mainQueue);
     for (const id of reference.batches.takeChanged()) reference.batches.checkRecord(id, await queue.batch(id));
   }

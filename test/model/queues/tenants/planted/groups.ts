@@ -46,7 +46,7 @@ export const groupBugs: readonly PlantedBug[] = [
   {
     name: "an item that gets a place goes before all due items",
     guarantee: "a backlog delays no other group",
-    run: { hasFewSlots: true },
+    run: { hasFewSlots: true, seed: 4 },
     plant: () =>
       replace(
         WaitingKeys.prototype,
@@ -78,14 +78,15 @@ export const rateBugs: readonly PlantedBug[] = [
   {
     name: "an idle group forgets its window",
     guarantee: "no window has more than max starts",
-    run,
+    run: { ...run, seed: 4 },
     plant: () =>
       replace(
         QueueKeys.prototype,
         "updateFor",
-        () =>
-          function (name) {
-            this.delete(name);
+        (shipped) =>
+          function (name, ...rest) {
+            if (name.startsWith(groupFolder)) this.delete(name);
+            else shipped.call(this, name, ...rest);
           },
       ),
   },

@@ -10,6 +10,8 @@ export interface PlantedBug {
   readonly name: string;
   /** The check that must find it first. */
   readonly guarantee: Guarantee;
+  /** Checks that come first with some seeds. */
+  readonly orElse?: readonly Guarantee[];
   /** The settings under which it shows. */
   readonly run?: Partial<Run>;
   /** The bug lasts until the result is disposed of. */
