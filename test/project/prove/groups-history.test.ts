@@ -6,7 +6,15 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import { faultKinds, History } from "../../../scripts/prove/apps/groups/history.ts";
-import { countsOf, fateOf, groupOf, hasRate, limitOf, rate } from "../../../scripts/prove/apps/groups/plan.ts";
+import {
+  countsOf,
+  fateOf,
+  groupCount,
+  groupOf,
+  hasRate,
+  limitOf,
+  rate,
+} from "../../../scripts/prove/apps/groups/plan.ts";
 import { bytesOf } from "../../../src/base/bytes.ts";
 import { behindPrefix, parkedPosition } from "../../../src/base/queue-format.ts";
 import type { Change } from "../../../src/client/index.ts";
@@ -172,6 +180,67 @@ describe("the history of groups and batches", () => {
       expect(faultsAfter(...removals, lastStep({ ...final, removed: 3 }), marker, receipt(final))).to.deep.equal([
         miscounted,
       ]);
+    });
+  });
+
+  describe("with pauses and changed limits", () => {
+    const pause = (kind: string, mark: object = {}): Keys => ({ "ledger/pause": { kind, group: 1, ...mark } });
+    const [inPause] = faultKinds.slice(-2);
+    const secondAfter = (...revisions: Keys[]) => faultsOf({ second: [...revisions, ...runOf(1), ...timeOf(900)] });
+
+    it("finds a start in a pause of the group or of the queue", () => {
+      expect(secondAfter(pause("paused"))).to.deep.equal([inPause]);
+      expect(secondAfter(pause("paused", { until: 2_000 }))).to.deep.equal([inPause]);
+      expect(secondAfter(pause("paused", { group: undefined, until: 2_000 }))).to.deep.equal([inPause]);
+      expect(secondAfter(pause("paused"), pause("paused", { until: 100 }))).to.deep.equal([inPause]);
+    });
+
+    it("passes with a start before a pause has resolved, after its end, or in another group", () => {
+      expect(secondAfter(pause("pausing"))).to.deep.equal([]);
+      expect(secondAfter(pause("paused"), pause("resuming"))).to.deep.equal([]);
+      expect(secondAfter(pause("paused", { until: 1_000 }))).to.deep.equal([]);
+      expect(secondAfter(pause("paused", { group: groupCount }))).to.deep.equal([]);
+    });
+
+    /** The faults of the limit alone, if two items of the group run together after these revisions. */
+    function excessesOf(group: number, ...revisions: Keys[]): string[] {
+      const [first, second] = [group, group + groupCount + 1];
+      const all = [add(first), add(second), take(first), ...revisions, take(second)];
+      return faultsIn(new History([4 * total]), all).filter((kind) => kind === above);
+    }
+    const update = (group: number, ...kinds: string[]): Keys[] =>
+      kinds.map((kind) => ({ "ledger/update": { kind, group } }));
+
+    it("passes with a raised limit until the next add", () => {
+      expect(excessesOf(4, ...update(4, "updating"))).to.deep.equal([]);
+      expect(excessesOf(4, ...update(4, "updating", "updated"))).to.deep.equal([]);
+      expect(excessesOf(4, ...update(4, "updating", "updated"), add(4 + 2 * (groupCount + 1)))).to.deep.equal([above]);
+    });
+
+    it("finds a take above a lowered limit, once the call has resolved", () => {
+      expect(excessesOf(3, ...update(3, "updating"))).to.deep.equal([]);
+      expect(excessesOf(3, ...update(3, "updating", "updated"))).to.deep.equal([above]);
+    });
+  });
+
+  describe("with a cancelled job", () => {
+    const beside = faultKinds.at(-1);
+    const stopped: Keys = { "ledger/stopped/0/1": 0 };
+    const startLastStep: Keys = { ...lastStep(), "balsa/queue/imports/running/w/0": { id: "last" } };
+    const isFound = (...revisions: Keys[]): boolean => {
+      const before = [add(0), add(last), take(0), ...timeOf(0), cancel(0)];
+      return faultsIn(new History([total], [0]), [...before, ...revisions]).some((kind) => kind === beside);
+    };
+
+    it("finds an item or a last step that starts before it has stopped", () => {
+      expect(isFound(take(last), stopped, ...timeOf(1_000))).to.equal(true);
+      expect(isFound(startLastStep, stopped, ...timeOf(1_000))).to.equal(true);
+    });
+
+    it("passes if it has stopped, may be dead, or has had its ten seconds", () => {
+      expect(isFound(stopped, take(last), startLastStep, ...timeOf(1_000))).to.equal(false);
+      expect(isFound(take(last), ...timeOf(1_000))).to.equal(false);
+      expect(isFound(take(last), stopped, ...timeOf(10_000))).to.equal(false);
     });
   });
 

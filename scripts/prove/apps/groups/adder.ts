@@ -14,6 +14,7 @@ import {
   batchIdOf,
   batchSizes,
   fateOf,
+  groupIdOf,
   groupOf,
   hasRate,
   importsName,
@@ -39,7 +40,7 @@ let shouldCrash = false;
 process.once("SIGUSR2", () => (shouldCrash = true));
 
 function optionsOf(group: number) {
-  const limit = { id: `tenant/${group}`, concurrency: limitOf(group) };
+  const limit = { id: groupIdOf(group), concurrency: limitOf(group) };
   return hasRate(group) ? { ...limit, rate: { max: rate.max, per: `${rate.perMs}ms` } } : limit;
 }
 

@@ -9,7 +9,10 @@
 import { behindPrefix, isDelayed, isParked, isSuspect, queuesPrefix } from "../../../../src/base/queue-format.ts";
 import type { Change } from "../../../../src/client/index.ts";
 import { type Fault, type Folder, faultAt, folderOf } from "../revisions.ts";
+import { Holds } from "./holds.ts";
+import { Limit } from "./limit.ts";
 import {
+  attemptName,
   batchIdOf,
   type Counts,
   cancelledPrefix,
@@ -20,11 +23,17 @@ import {
   hasRate,
   importsName,
   limitOf,
+  type PauseMark,
+  pauseKey,
   type Row,
   receiptPrefix,
   rowsName,
+  stoppedPrefix,
   timeKey,
+  type UpdateMark,
+  updateKey,
 } from "./plan.ts";
+import { Times } from "./times.ts";
 import { Windows } from "./windows.ts";
 
 export const faultKinds = [
@@ -39,6 +48,8 @@ export const faultKinds = [
   "groups above their rate",
   "postponed attempts that counted",
   "items that were added or started after cancelBatch",
+  "items that started in a pause",
+  "items that started in the place of a cancelled job",
 ] as const;
 
 /** What must have happened to items of groups, or a run proves little. */
@@ -53,6 +64,10 @@ export const eventKinds = [
   "cancel",
   "remove",
   "removal by cancelBatch",
+  "wait for a cancelled job",
+  "wait for a pause",
+  "take above the planned limit",
+  "lowered limit",
 ] as const;
 
 type FaultKind = (typeof faultKinds)[number];
@@ -99,7 +114,11 @@ export class History {
   readonly #ids = new Map<string, string>();
   /** By id, the running items. */
   readonly #attempts = new Map<string, Attempt>();
-  readonly #windows = new Windows();
+  readonly #limits = new Map<number, Limit>();
+  readonly #times = new Times();
+  readonly #windows = new Windows(this.#times);
+  readonly #holds = new Holds(this.#times);
+  readonly #pausedOnce = new Set<number | undefined>();
   readonly #takenIds = new Set<string>();
   /** By the id of a last step, its batch. */
   readonly #lastSteps = new Map<string, number>();
@@ -140,12 +159,16 @@ export class History {
   /** Judges the changes of the next revision. */
   apply(changes: readonly Change[]): void {
     this.#changes = changes;
-    for (const time of folderOf(changes, timeKey).puts.values()) this.#windows.addTime(Number(time));
-    for (const batch of folderOf(changes, cancelledPrefix).puts.keys()) this.#batchAt(Number(batch)).isCancelled = true;
+    this.#applyMarks(changes);
     const items = folderOf(changes, `${rowsPrefix}item/`);
     for (const [id, json] of items.puts) this.#add(id, JSON.parse(json) as Row);
     const finished = this.#applyEnds(items, folderOf(changes, `${rowsPrefix}dead/`));
     this.#applyPositions(folderOf(changes, rowsPrefix));
+    const added = new Set(items.puts.keys().map((id) => groupOf(this.#rowOf(id))));
+    for (const [number, group] of this.#groups) {
+      if (added.has(number) && !isIdle(group)) this.#limitOf(number).onAdd();
+      this.#checkPlaces(number, group);
+    }
     this.#applyLastSteps(finished);
     this.#changes = [];
   }
@@ -159,6 +182,9 @@ export class History {
   /** Judges what is missing once all work has ended. */
   finish(): void {
     this.#checkWindows();
+    for (const what of this.#holds.startsInPauses) this.#fail("items that started in a pause", what);
+    for (const what of this.#holds.startsBesideCancelled)
+      this.#fail("items that started in the place of a cancelled job", what);
     for (const [batch, { total, added, ended, isCancelled, lastSteps, receipts }] of this.#batches.entries()) {
       const id = batchIdOf(batch);
       if (added.size !== total && !isCancelled)
@@ -167,6 +193,23 @@ export class History {
       if (lastSteps !== 1) this.#fail("last steps that were not added exactly once", `${lastSteps} of ${id}`);
       if (receipts !== 1) this.#fail("last steps that were not acknowledged exactly once", `${receipts} of ${id}`);
     }
+  }
+
+  #applyMarks(changes: readonly Change[]): void {
+    for (const time of folderOf(changes, timeKey).puts.values()) this.#times.add(Number(time));
+    for (const batch of folderOf(changes, cancelledPrefix).puts.keys()) this.#batchAt(Number(batch)).isCancelled = true;
+    for (const json of folderOf(changes, pauseKey).puts.values()) {
+      const mark = JSON.parse(json) as PauseMark;
+      this.#pausedOnce.add(mark.group);
+      this.#holds.mark(mark);
+    }
+    for (const json of folderOf(changes, updateKey).puts.values()) {
+      const mark = JSON.parse(json) as UpdateMark;
+      this.#limitOf(mark.group).mark(mark);
+      if (this.#limitOf(mark.group).max < limitOf(mark.group)) this.#note("lowered limit");
+    }
+    for (const name of folderOf(changes, stoppedPrefix).puts.keys())
+      if (this.#groups.get(this.#holds.stop(name) ?? -1)?.due.size) this.#note("wait for a cancelled job");
   }
 
   #checkWindows(): void {
@@ -191,6 +234,9 @@ export class History {
       if (ended.has(row.index)) continue;
       const end = dead.puts.has(id) ? "dead" : this.#isAcknowledged(id) ? "done" : "removed";
       if (end !== "removed") counts[end]++;
+      const attempt = this.#attempts.get(id);
+      if (end === "removed" && attempt?.isOrphan === false)
+        this.#holds.cancel(attemptName(id, attempt.number), groupOf(row), row.batch);
       this.#checkEnd(id, end);
       if (ended.add(row.index).size === total) finished.add(row.batch);
     }
@@ -214,7 +260,6 @@ export class History {
     else this.#fail("items that did not end as planned", `${JSON.stringify(row)}, "${fate}", is ${end}`);
   }
 
-  /** Checks each group after each revision, because a later add or take might repair it. */
   #applyPositions({ puts, deletes }: Folder): void {
     for (const [key, json] of puts) if (key.startsWith("index/waiting/")) this.#checkReturn(key, json);
     for (const attempt of this.#attempts.values()) attempt.isOrphan ||= deletes.includes(`held/${attempt.slot}`);
@@ -225,18 +270,21 @@ export class History {
       if (key.startsWith("running/")) this.#attempts.delete(id);
       for (const keys of Object.values({ ...this.#groupOf(id) })) keys.delete(key);
     }
+    for (const [number, group] of this.#groups) if (isIdle(group)) this.#limitOf(number).onIdle();
     for (const [key, json] of puts) {
       if (key.startsWith("running/")) this.#take(key, json);
       else if (key.startsWith("index/waiting/")) this.#wait(key, json);
     }
-    for (const [number, { running, due, behind, parked }] of this.#groups) {
-      const state = `${running.size} running and ${due.size} due in group ${number}`;
-      if (running.size > limitOf(number)) this.#fail("groups above their limit", state);
-      // With a rate, the next item gets a place only once the others have started, or the window has ended.
-      const mayWaitForRate = hasRate(number) && due.size + parked.size > 0;
-      if (behind.size > 0 && !mayWaitForRate && running.size + due.size < limitOf(number))
-        this.#fail("groups with a free place while an item waits for one", state);
-    }
+  }
+
+  /** Checks each group after each revision, because a later add or take might repair it. */
+  #checkPlaces(number: number, { running, due, behind, parked }: Group): void {
+    const { min, wasUpdated } = this.#limitOf(number);
+    // After a hold or a raised limit, the next item gets a place only once the others have started.
+    const mayLag = (hasRate(number) || wasUpdated || this.#pausedOnce.has(number)) && due.size + parked.size > 0;
+    if (behind.size === 0 || mayLag || running.size + due.size >= min) return;
+    const state = `${running.size} running and ${due.size} due in group ${number}`;
+    this.#fail("groups with a free place while an item waits for one", state);
   }
 
   /** Only a crash fails an attempt of an item that is postponed. */
@@ -260,7 +308,11 @@ export class History {
       this.#fail("items that were added or started after cancelBatch", JSON.stringify(row));
     if (group !== undefined && hasRate(group)) this.#windows.addStart(group);
     const running = this.#groupOf(id)?.running.add(key).size ?? 0;
-    if (running > 1 && running === limitOf(group ?? 0)) this.#count(id, "take that reaches a limit above 1");
+    const limit = group === undefined ? Infinity : this.#limitOf(group).max;
+    if (running > limit) this.#fail("groups above their limit", `${running} running in group ${group}`);
+    this.#holds.start(this.#describe(JSON.stringify(row)), group, Math.max(0, limit - running));
+    if (running > 1 && running === limit) this.#count(id, "take that reaches a limit above 1");
+    if (running > limitOf(group ?? 0)) this.#count(id, "take above the planned limit");
     if (attempt > 1) this.#count(id, isSuspect(from) ? "attempt after a crash" : "repeated attempt");
   }
 
@@ -272,7 +324,9 @@ export class History {
       this.#count(id, "wait for a place");
     } else if (isParked(key)) {
       this.#groupOf(id)?.parked.add(key);
-      this.#count(id, "wait for a rate");
+      const group = groupOf(this.#rowOf(id)) ?? -1;
+      if (this.#holds.isPaused(group)) this.#count(id, "wait for a pause");
+      else if (!this.#pausedOnce.has(group)) this.#count(id, "wait for a rate");
     } else if (!isDelayed(key)) this.#groupOf(id)?.due.add(key);
   }
 
@@ -285,6 +339,10 @@ export class History {
       if (!finished.delete(batch) && !this.#endsWithoutItem(batch)) this.#fail(kind, batchIdOf(batch));
     }
     for (const batch of finished) this.#fail(kind, batchIdOf(batch));
+    for (const json of folderOf(this.#changes, `${importsPrefix}running/`).puts.values()) {
+      const batch = this.#lastSteps.get((JSON.parse(json) as { id: string }).id) ?? -1;
+      this.#holds.startLastStep(this.#describe(`the last step of ${batchIdOf(batch)}`), batch);
+    }
     // A worker gets `job.batch` from these stored counts.
     for (const json of folderOf(this.#changes, `${importsPrefix}index/waiting/`).puts.values()) {
       const { id, own } = JSON.parse(json) as { id: string; own?: Counts };
@@ -295,7 +353,7 @@ export class History {
       const seen = JSON.parse(json) as (Counts & { readonly id: string }) | null;
       if (seen === null) continue;
       this.#checkCounts(Number(batch), seen.id === batchIdOf(Number(batch)) ? seen : undefined);
-      this.events.set("job.batch", (this.events.get("job.batch") ?? 0) + 1);
+      this.#note("job.batch");
     }
   }
 
@@ -330,11 +388,28 @@ export class History {
     return this.#groups.getOrInsertComputed(number, empty);
   }
 
+  #limitOf(group: number): Limit {
+    return this.#limits.getOrInsertComputed(group, () => new Limit(group));
+  }
+
   #count(id: string, event: string): void {
-    if (this.#groupOf(id) !== undefined) this.events.set(event, (this.events.get(event) ?? 0) + 1);
+    if (this.#groupOf(id) !== undefined) this.#note(event);
+  }
+
+  #note(event: string): void {
+    this.events.set(event, (this.events.get(event) ?? 0) + 1);
+  }
+
+  /** For a fault that only the end of the history can confirm. */
+  #describe(what: string): string {
+    return faultAt(this.#changes, "", what).detail;
   }
 
   #fail(kind: FaultKind, what: string): void {
     this.faults.push(faultAt(this.#changes, kind, what));
   }
+}
+
+function isIdle({ running, due, behind, parked }: Group): boolean {
+  return running.size + due.size + behind.size + parked.size === 0;
 }

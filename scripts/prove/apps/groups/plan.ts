@@ -15,6 +15,11 @@ export const receiptPrefix = "ledger/receipt/";
 export const cancelledPrefix = "ledger/cancelled/";
 /** Gets the machine's time, again and again. */
 export const timeKey = "ledger/time";
+/** Get a `PauseMark` and an `UpdateMark`. */
+export const pauseKey = "ledger/pause";
+export const updateKey = "ledger/update";
+/** A job whose signal has fired puts its `attemptName` here, as the last thing that its `run` does. */
+export const stoppedPrefix = "ledger/stopped/";
 export const groupCount = 50;
 /** The rate of each group that has one. */
 export const rate = { max: 4, perMs: 1_000 } as const;
@@ -60,7 +65,7 @@ export const cancellations: ReadonlyMap<number, "added" | "abandoned" | "adding"
  * | `fail once` | fails its first attempt, and so leaves its place for its backoff |
  * | `die` | fails each attempt. It is then retried or removed, which must change no count |
  * | `remove` | is delayed until it is removed |
- * | `cancel` | runs until it is cancelled |
+ * | `cancel` | runs until it is cancelled, and a little longer |
  * | `postpone` | postpones half of its attempts, if its worker can |
  */
 const fates = ["return", "done", "delay", "fail once", "die", "remove", "cancel", "postpone"] as const;
@@ -69,6 +74,21 @@ export type Fate = (typeof fates)[number];
 export interface Row {
   readonly batch: number;
   readonly index: number;
+}
+
+/** Precedes or follows a pause, or precedes a resumption. */
+export interface PauseMark {
+  readonly kind: "pausing" | "paused" | "resuming";
+  /** Absent for the queue. */
+  readonly group?: number | undefined;
+  /** The earliest end of a timed pause, by the clock of `timeKey`. */
+  readonly until?: number | undefined;
+}
+
+/** Precedes `updateGroup`, or has its result. */
+export interface UpdateMark {
+  readonly kind: "updating" | "updated" | "unchanged";
+  readonly group: number;
 }
 
 export interface Counts {
@@ -90,6 +110,19 @@ export function groupOf({ batch, index }: Row): number | undefined {
 
 export function limitOf(group: number): number {
   return 1 + (group % 4);
+}
+
+/** What `updateGroup` sets. It raises half of the limits, and lowers the others. */
+export function changedLimitOf(group: number): number {
+  return 5 - limitOf(group);
+}
+
+export function groupIdOf(group: number): string {
+  return `tenant/${group}`;
+}
+
+export function attemptName(id: string, attempt: number): string {
+  return `${id}/${attempt}`;
 }
 
 export function hasRate(group: number): boolean {
