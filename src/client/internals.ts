@@ -38,6 +38,11 @@ export function clockOf(client: object): ClusterClock {
   return byClient.get(client)?.link.clusterClock ?? new ClusterClock(systemClock);
 }
 
+/** Whether the client's repeated gets come from memory now. */
+export function hasReadCache(client: object): boolean {
+  return byClient.get(client)?.link.readCache !== undefined;
+}
+
 /** Runs the client's shared work. A test double has no context of its own. */
 export function detachedOf(client: object): RunInContext {
   return byClient.get(client)?.link.detached ?? untraced;

@@ -37,6 +37,7 @@ import { LocalPort } from "./host/local-port.ts";
 import type { NodeCredentials } from "./host/node-credentials.ts";
 import { readNodeStatus, statusLogFields } from "./host/node-status.ts";
 import { isTestRunner } from "./host/process.ts";
+import { ReadCaches } from "./host/recent-reads.ts";
 import { catchUpOf, logSlowStart } from "./host/start-log.ts";
 import { removeDirectory } from "./host/temporary-directory.ts";
 import { type AnnounceDependencies, announce, discoverMembers, type NodeLocation } from "./join/announce.ts";
@@ -68,7 +69,7 @@ export class RunningNode implements BalsaNode {
   readonly data: string;
   readonly closed: Promise<void> = this.#closed.promise;
   readonly counters: SharedCounters;
-  readonly messagePort: LocalPort = new LocalPort(() => this.#connect());
+  readonly messagePort: LocalPort;
   /** Set once a node of a managed cluster has started. */
   managed: ManagedMember | null = null;
   readonly #isTemporary: boolean;
@@ -141,6 +142,7 @@ export class RunningNode implements BalsaNode {
       return this.#levelHandles.paths;
     });
     this.counters = new SharedCounters(this.#threads.counterMemory);
+    this.messagePort = new LocalPort(() => this.#connect(), new ReadCaches(this.counters, identity.clusterId));
     if (options.caches !== undefined) this.#connect().catch((cause: unknown) => this.#fail(cause));
     this.#loopTimer = watchEventLoop(this.counters, "loopDelay:main");
     this.#endHeadroom = hasHeadroom ? giveHeadroomOnDemand(this.counters) : undefined;

@@ -5,9 +5,13 @@
  */
 
 import type { AppliedBatch } from "../../kv/machine/machine.ts";
+import { keyOfCurrent, rowPrefixes } from "../../kv/rows/keys.ts";
 import type { StateMeta } from "../../kv/rows/meta.ts";
+import { modRevisionOfRow } from "../../kv/rows/record.ts";
 import type { RowChanges } from "../../kv/rows/row.ts";
 import type { WriteSessionCounters } from "../../kv/rows/write-session-row.ts";
+import { hashOfKey } from "../../storage/state/cache/key-hash.ts";
+import { KeyRevisions } from "../../storage/state/cache/key-revisions.ts";
 import type { RedoBatch } from "../../storage/state/redo-file.ts";
 import type { StoreToRaft } from "../protocol/raft-store.ts";
 import type { StoreToIngress } from "../protocol/store-ingress.ts";
@@ -39,6 +43,7 @@ export function reportedBytesMaxOf(counters: SharedCounters): number {
 
 export function executeEffects(effects: StoreEffects, dependencies: StoreDependencies): void {
   const { counters } = dependencies;
+  if (effects.write !== null && counters.get("aloneFromIndex") !== 0) publishChangedKeys(counters, effects.write);
   if (effects.pendingWritten) counters.set("pendingBatch", 0);
   if (effects.pending !== null) {
     dependencies.saveRedo(effects.pending);
@@ -56,6 +61,17 @@ export function executeEffects(effects: StoreEffects, dependencies: StoreDepende
   if (effects.progress !== null && counters.get("stateAwaited") === 1) dependencies.toIngress([effects.progress]);
   if (effects.write !== null) dependencies.write(effects.write);
   for (const task of effects.tasks) dependencies.startTask(task);
+}
+
+/** Must precede the redo file and LevelDB, where readers find a batch before it is published as applied. */
+function publishChangedKeys(counters: SharedCounters, { rows, meta }: AppliedBatch): void {
+  const keyRevisions = new KeyRevisions(counters.keyRevisions);
+  for (const { key, value } of rows) {
+    // A deletion writes a tombstone. Only tombstones are ever removed, which changes no key.
+    if (key[0] === rowPrefixes.current && value !== null)
+      keyRevisions.enter(hashOfKey(keyOfCurrent(key)), modRevisionOfRow(value));
+  }
+  counters.set("revisionEntered", meta.revision);
 }
 
 function publishWriteSessions(counters: SharedCounters, { queueFrom, queueEnd, bytes }: WriteSessionCounters): void {

@@ -4,6 +4,7 @@
  */
 
 import type { Clock } from "../../base/async/clock.ts";
+import type { ReadCache } from "./read-cache.ts";
 
 /** Cancels one request, like an AbortSignal but much cheaper. */
 export class Cancellation {
@@ -85,6 +86,8 @@ export interface Transport {
    * `performance.now()`, stays open.
    */
   closeIdle?(endpoint: URL, silentSinceMs?: number): void;
+  /** Only a node in this process has one, while it is its cluster's only member. Request it anew for each call. */
+  readCacheAt?(endpoint: URL): ReadCache | undefined;
   /** Closes the pooled connections. */
   close(): void;
 }

@@ -9,8 +9,10 @@ import { localBodyBytesMax, type RequestMessage, type ResponseMessage } from "..
 import { IdMap } from "../../base/async/id-map.ts";
 import { messageOf } from "../../base/errors/caught.ts";
 import { CompleteResponse, parseHeaderLines } from "../../client/transport/complete-response.ts";
+import type { ReadCache } from "../../client/transport/read-cache.ts";
 import { TransportError, type TransportRequest, type TransportResponse } from "../../client/transport/transport.ts";
 import { LocalStream } from "./local-stream.ts";
+import type { ReadCaches } from "./recent-reads.ts";
 
 export interface RequestChannel {
   send(messages: readonly RequestMessage[]): void;
@@ -33,6 +35,7 @@ export class LocalPort {
   /** False once the node is stopping. Requests then take the network, which tells whether they were sent. */
   isOpen = true;
   readonly #connect: () => Promise<RequestChannel>;
+  #readCaches: ReadCaches | undefined;
   #channel: RequestChannel | undefined;
   /** By id, in the order of the calls. */
   readonly #pending = new IdMap<Pending>();
@@ -44,8 +47,14 @@ export class LocalPort {
   #isFlushDue = false;
 
   /** `connect` is called for the first request. */
-  constructor(connect: () => Promise<RequestChannel>) {
+  constructor(connect: () => Promise<RequestChannel>, readCaches?: ReadCaches) {
     this.#connect = connect;
+    this.#readCaches = readCaches;
+  }
+
+  /** A node that stops or has failed serves nothing from memory. */
+  get readCache(): ReadCache | undefined {
+    return this.isOpen ? this.#readCaches?.current() : undefined;
   }
 
   /** `onEnd` is called when the response is complete, or has failed. */
@@ -84,6 +93,7 @@ export class LocalPort {
   /** Fails the pending requests. Call it once ingress has stopped. */
   close(): void {
     this.isOpen = false;
+    this.#readCaches = undefined;
     for (const id of this.#pending.keys()) this.#fail(id, "the node has stopped");
   }
 

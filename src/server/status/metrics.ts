@@ -67,6 +67,7 @@ const counterCells: readonly (readonly [name: string, cell: CounterCell, help: s
   ["balsa_terms_total", "termsSeen", "Changes of the term that this node has seen"],
   ["balsa_log_syncs_total", "logSyncs", "Synced batches of the log"],
   ["balsa_log_entries_total", "logEntries", "Entries written to the log"],
+  ["balsa_memory_reads_total", "memoryReads", "Gets of the node's own program that needed no request"],
 ];
 
 const sharedHistograms: readonly (readonly [name: string, histogram: HistogramName, help: string])[] = [
