@@ -12,6 +12,9 @@ export const batchType = "application/vnd.balsa.batch";
 export const batchHeader = "balsa-batch";
 /** The status of a read whose response is too large for a frame. The client sends the read again, alone. */
 export const sendAloneStatus = 421;
+/** The status of a frame with the next part of a transaction's large response. The last part has the real head. */
+export const partStatus = 100;
+export const transactionPath = "/txn";
 
 export const batchRequestsMax = 64;
 export const batchBytesMax: number = 256 * 1024;
@@ -97,7 +100,13 @@ const headerNames: ReadonlySet<string> = new Set([
 ]);
 
 export function isBatchRoute(method: string, target: string): boolean {
-  return isKeyRoute(method, target) || (method === "POST" && keepAliveTarget.test(target));
+  return (
+    isKeyRoute(method, target) || (method === "POST" && target === transactionPath) || isKeepAliveRoute(method, target)
+  );
+}
+
+export function isKeepAliveRoute(method: string, target: string): boolean {
+  return method === "POST" && keepAliveTarget.test(target);
 }
 
 export function isKeyRoute(method: string, target: string): boolean {

@@ -17,11 +17,14 @@ import {
   isBatchHeader,
   isBatchRoute,
   measureFrame,
+  partStatus,
   sendAloneStatus,
+  transactionPath,
 } from "../../base/batch/frames.ts";
 import { messageOf } from "../../base/errors/caught.ts";
 import { isTemporaryStatus, proxyRejections } from "../../base/http/proxy-response.ts";
 import { CompleteResponse, parseHeaderLines } from "./complete-response.ts";
+import { responseBytesMax } from "./exchange.ts";
 import { nodeErrorIn } from "./proxy-error.ts";
 import { Cancellation, TransportError, type TransportRequest, type TransportResponse } from "./transport.ts";
 
@@ -32,10 +35,13 @@ export const pauseMs = 10_000;
 const noBody = new Uint8Array(0);
 const errorBytesMax = 1024 * 1024;
 const probeMsMax = 5_000;
+const partsMax = responseBytesMax / frameBodyBytesMax;
 
 /** Returns undefined for a request that must be sent alone. */
 export function frameOf({ method, path, headers, body = noBody, waits }: TransportRequest): Frame | undefined {
   if (waits === true || body.length > frameBodyBytesMax || !isBatchRoute(method, path)) return undefined;
+  // A transaction without a request id is usually a read, whose response may be large.
+  if (path === transactionPath && !("balsa-session" in headers || "idempotency-key" in headers)) return undefined;
   let head = `${method}\n${path}`;
   for (const name of Object.keys(headers)) {
     const value = headers[name] ?? "";
@@ -74,11 +80,15 @@ interface Entry {
   readonly frame: Frame;
   readonly resolve: (response: TransportResponse | undefined) => void;
   readonly reject: (error: unknown) => void;
+  /** What has arrived of a response that has several frames. */
+  parts: Uint8Array[] | undefined;
 }
 
 interface BatchListener {
   /** The node has accepted the batch. */
   readonly onServed?: () => void;
+  /** Replaces `onFailed` if a node has rejected a batch with a transaction, as nodes before 0.16 do. */
+  readonly onTransactionRejected?: () => void;
   /** The batch as a whole has failed. It is `abandoned` if all its requests were cancelled before any response. */
   readonly onFailed: (how: "unsent" | "abandoned" | "rejected" | "lost") => void;
 }
@@ -116,7 +126,7 @@ export class RequestBatch {
   /** Resolves with undefined if the caller has to send the request alone, which then has the caller's context. */
   add(request: TransportRequest, frame: Frame): Promise<TransportResponse | undefined> {
     return new Promise((resolve, reject) => {
-      const entry = { request, frame, resolve, reject };
+      const entry = { request, frame, resolve, reject, parts: undefined };
       this.#pending.add(entry);
       this.#bytes += measureFrame(frame);
       request.cancellation.onEnd(() => {
@@ -155,7 +165,7 @@ export class RequestBatch {
     const attemptMs = Math.min(...entries.map((entry) => entry.request.attemptMs ?? Number.POSITIVE_INFINITY));
     const response = await this.#send({ ...request, background, attemptMs, isKeepAlive, cancellation });
     this.#hasResponse = true;
-    if (response.status !== 200) return await this.#onError(response);
+    if (response.status !== 200) return await this.#onError(response, entries);
     if (response.headers.get("content-type") !== batchType) throw new Error("the response to a batch is not a batch");
     this.#listener.onServed?.();
     const reader = new FrameReader();
@@ -166,14 +176,16 @@ export class RequestBatch {
     if (this.#pending.size > 0) throw new Error("the response to a batch is incomplete");
   }
 
-  async #onError(response: TransportResponse): Promise<void> {
+  async #onError(response: TransportResponse, entries: readonly Entry[]): Promise<void> {
     const { status, headers } = response;
     const body = await response.whole(errorBytesMax);
     const isNodes = nodeErrorIn({ status, headers, body }) !== undefined;
     const isRejected = isNodes ? status < 500 : status in proxyRejections;
     // Callers would take such a page for the final response to their own request.
     if (!isRejected && !isTemporaryStatus(status)) throw new Error(`the response to a batch has the status ${status}`);
-    this.#listener.onFailed("rejected");
+    const hasTransaction = entries.some(({ request }) => request.path === transactionPath);
+    if (isNodes && status === 400 && hasTransaction) this.#listener.onTransactionRejected?.();
+    else this.#listener.onFailed("rejected");
     if (isRejected || this.#isKeepAlive) return this.#sendSingly();
     // A proxy may have forwarded the batch, so only the callers know which requests are safe to repeat.
     for (const { resolve } of this.#takeAll()) resolve(new CompleteResponse(status, headers, body));
@@ -183,11 +195,19 @@ export class RequestBatch {
     const lines = head.split("\n");
     const entry = entries[Number.parseInt(lines[0] ?? "", 10)];
     const status = Number(lines[1]);
+    if (entry !== undefined && status === partStatus) return this.#onPart(entry, body);
     if (entry === undefined || !(status >= 200)) throw new Error("the response to a batch has a malformed frame");
     if (!this.#pending.delete(entry)) return;
     // A proxy cannot rewrite the Location inside a frame.
     if (status === sendAloneStatus || status === 307) return entry.resolve(undefined);
-    entry.resolve(new CompleteResponse(status, parseHeaderLines(lines, 2), body));
+    const whole = entry.parts === undefined ? body : Buffer.concat([...entry.parts.splice(0), body]);
+    entry.resolve(new CompleteResponse(status, parseHeaderLines(lines, 2), whole));
+  }
+
+  #onPart(entry: Entry, part: Uint8Array): void {
+    if (!this.#pending.has(entry)) return;
+    entry.parts ??= [];
+    if (entry.parts.push(part) > partsMax) throw new Error("a response in a batch is too large");
   }
 
   #sendSingly(): void {

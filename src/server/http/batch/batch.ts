@@ -9,14 +9,15 @@ import {
   batchBytesMax,
   batchRequestsMax,
   batchType,
-  encodeFrames,
   type Frame,
   FrameReader,
   frameBodyBytesMax,
   isBatchHeader,
   isBatchRoute,
-  isKeyRoute,
+  isKeepAliveRoute,
+  partStatus,
   sendAloneStatus,
+  transactionPath,
 } from "../../../base/batch/frames.ts";
 import { invalidRequest } from "../../parse/fields.ts";
 import type { Context, ExchangeCall, Target } from "../context.ts";
@@ -26,11 +27,12 @@ import type { HttpRequest, HttpResponse } from "../exchange/message.ts";
 import { parseQuery } from "../exchange/query.ts";
 import { httpDate } from "../fast-path/date.ts";
 import type { FastPathRequest } from "../fast-path/request.ts";
+import { FrameWriter } from "./frame-writer.ts";
 
 /** These belong in the frames. Ignoring them on the batch would drop a guarantee that the sender relies on. */
 const headersOfRequests = ["idempotency-key", "balsa-session", "if-match", "if-none-match", "balsa-min-revision"];
 
-const routes = "GET, PUT and DELETE of /key/<key>, and POST of /increment/<key> and /lease/<id>/keepalive";
+const routes = "GET, PUT and DELETE of /key/<key>, and POST of /txn, /increment/<key> and /lease/<id>/keepalive";
 
 export function runBatch(context: Context, call: ExchangeCall, { query }: Target): void {
   const batch = call.request;
@@ -47,25 +49,14 @@ export function runBatch(context: Context, call: ExchangeCall, { query }: Target
 
 function start({ router }: Context, batch: Exchange, requests: readonly FastPathRequest[]): void {
   const { response } = batch;
-  const ready: Frame[] = [];
-  let unsent = requests.length;
-  // It needs no backpressure: the number of frames and their size are limited.
-  const flush = (): void => {
-    unsent -= ready.length;
-    response.write(encodeFrames(ready.splice(0)));
-    if (unsent === 0) batch.finish();
-  };
-  // The responses of one step share a write.
-  const onFrame = (frame: Frame): void => {
-    if (ready.push(frame) === 1) queueMicrotask(flush);
-  };
-  const exchanges = requests.map((request, index) => batch.nested(request, new FrameResponse(index, request, onFrame)));
+  const writer = new FrameWriter(batch, requests.length);
+  const exchanges = requests.map((request, index) => batch.nested(request, new FrameResponse(index, request, writer)));
   response.once("close", () => {
     for (const exchange of exchanges) if (!exchange.responded) router.abandon(exchange);
   });
   batch.sendHeaders(200, ["Content-Type", batchType, "Cache-Control", "no-store", "X-Accel-Buffering", "no"]);
   // A slow disk must not look like a proxy that holds batches of keep-alives: the client would send its hedges alone.
-  if (requests.some(({ method, url }) => !isKeyRoute(method, url))) response.flushHeaders();
+  if (requests.some(({ method, url }) => isKeepAliveRoute(method, url))) response.flushHeaders();
   for (const exchange of exchanges) router.onRequest(exchange);
 }
 
@@ -104,13 +95,15 @@ const noBody = new Uint8Array(0);
 class FrameResponse implements HttpResponse {
   readonly socket: Socket;
   readonly #index: number;
-  readonly #onFrame: (frame: Frame) => void;
+  readonly #isTransaction: boolean;
+  readonly #writer: FrameWriter;
   #head = "";
 
-  constructor(index: number, { socket }: FastPathRequest, onFrame: (frame: Frame) => void) {
+  constructor(index: number, { socket, url }: FastPathRequest, writer: FrameWriter) {
     this.socket = socket;
     this.#index = index;
-    this.#onFrame = onFrame;
+    this.#isTransaction = url === transactionPath;
+    this.#writer = writer;
   }
 
   /** No route of a batch sends interim responses. */
@@ -122,8 +115,18 @@ class FrameResponse implements HttpResponse {
 
   end(content: string | Uint8Array = noBody, encoding: "latin1" | "utf8" = "utf8"): void {
     const body = typeof content === "string" ? Buffer.from(content, encoding) : content;
-    // Only a read has a large response, and it is safe to repeat.
-    if (body.length > frameBodyBytesMax) this.#onFrame({ head: `${this.#index}\n${sendAloneStatus}`, body: noBody });
-    else this.#onFrame({ head: this.#head, body });
+    if (body.length <= frameBodyBytesMax) return this.#writer.send({ head: this.#head, body });
+    // Of the other requests, only a read has a large response, and it is safe to repeat.
+    if (!this.#isTransaction) return this.#writer.send({ head: `${this.#index}\n${sendAloneStatus}`, body: noBody });
+    // A repeated transaction would be applied twice or, with a request id, lose its results.
+    const parts: Frame[] = [];
+    for (let from = 0; from < body.length; from += frameBodyBytesMax) {
+      const to = from + frameBodyBytesMax;
+      parts.push({
+        head: to < body.length ? `${this.#index}\n${partStatus}` : this.#head,
+        body: body.subarray(from, to),
+      });
+    }
+    this.#writer.sendParts(parts);
   }
 }

@@ -194,9 +194,9 @@ sees them. A node serves eight such reads at a time, and scans the running items
 
   "POST /batch": `
 \`POST /batch\` carries up to 64 requests in at most 256 KiB: \`GET\`, \`PUT\` and \`DELETE\` of \`/key/<key>\`,
-\`POST /increment/<key>\`, and \`POST /lease/<id>/keepalive\`. It is not a transaction: the requests run
-concurrently, and each has its own revision, outcome, permission check and timeout. A node that serves
-batches responds with \`Balsa-Batch: 1\` to any request with that header.
+\`POST /increment/<key>\`, \`POST /lease/<id>/keepalive\`, and \`POST /txn\` without a query. It is not a
+transaction: the requests run concurrently, and each has its own revision, outcome, permission check and
+timeout. A node that serves batches responds with \`Balsa-Batch: 1\` to any request with that header.
 
 Both bodies are sequences of frames. A frame has the length of its head, at most 2048, and the length of
 its body, at most 32 KiB, each as 4 bytes, big-endian. The head and the body follow. A request's head is
@@ -206,10 +206,12 @@ head starts instead with the request's index, from 0, and the status.
   \`balsa-min-revision\`, \`idempotency-key\`, \`balsa-session\` and \`balsa-cluster-id\`. The batch's
   \`Authorization\`, \`Host\` and \`Origin\` apply to all its requests, but its \`Balsa-Timeout\` does not. An
   idempotency key, session, condition or minimum revision on the batch itself is 400.
-- Responses are streamed in a 200 response, each when it is ready. A read whose response would exceed
-  32 KiB gets the status 421 and no headers: send it again outside a batch.
+- Responses are streamed in a 200 response, each when it is ready. A key's read whose response would
+  exceed 32 KiB gets the status 421 and no headers: send it again outside a batch.
+- A transaction's response above 32 KiB comes in several frames, whose bodies are joined. All but the last
+  have the status 100 and no headers. Frames of other responses may come between them.
 - A malformed batch is 400, as is one with no requests or too many. One that is too large is 413. None of
-  its requests is then applied.
+  its requests is then applied. A node before 0.16 responds 400 to a batch with a transaction.
 - A proxy that restricts keys by path has to block \`/batch\`, like \`/txn\`.`,
 
   "POST /compact": `

@@ -7,7 +7,8 @@ import { Readable } from "node:stream";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { Random } from "../../../../scripts/stage/random.ts";
-import { encodeFrames, FrameReader } from "../../../../src/base/batch/frames.ts";
+import { encodeFrames, type Frame, FrameReader } from "../../../../src/base/batch/frames.ts";
+import { itemIn } from "../../../../src/client/api/transaction.ts";
 import { BalsaClient } from "../../../../src/client/index.ts";
 import { Batcher } from "../../../../src/client/transport/batcher.ts";
 import { NodeTransport } from "../../../../src/client/transport/node-transport.ts";
@@ -19,6 +20,14 @@ import { untilTrue } from "../../../support/until.ts";
 
 function batchOf(...heads: string[]): Buffer {
   return encodeFrames(heads.map((head) => ({ head, body: Buffer.from(head.startsWith("PUT") ? "v" : "") })));
+}
+
+function transactionFrame(...operations: object[]): Frame {
+  return { head: "POST\n/txn", body: Buffer.from(JSON.stringify({ then: operations })) };
+}
+
+async function versionOf(client: BalsaClient, key: string): Promise<number | undefined> {
+  return itemIn((await client.txn({ then: [{ get: { key } }] })).results?.[0])?.version;
 }
 
 describe("POST /batch", () => {
@@ -48,6 +57,28 @@ describe("POST /batch", () => {
     const heads = ["PUT\n/key/a/1", "PUT\n/key/b", "GET\n/key/a/1", 'PUT\n/key/a/2\nif-match\n"9"'];
     const responses = await run(batchOf(...heads, "POST\n/increment/a/3", "DELETE\n/key/b"), token);
     expect(responses).to.have.members(["0 204", "1 403", "2 403", "3 412", "4 403", "5 403"]);
+  });
+
+  it("checks the permissions and the body of each transaction", async () => {
+    const token = addToken(node, "writer", { write: ["a/"] });
+    const operations = [
+      { put: { key: "a/1", value: "v" } },
+      { put: { key: "b", value: "v" } },
+      { get: { key: "b" } },
+      {},
+    ];
+    const responses = await run(encodeFrames(operations.map((each) => transactionFrame(each))), token);
+    expect(responses).to.have.members(["0 200", "1 403", "2 403", "3 400"]);
+  });
+
+  it("sends a transaction's large response in parts, which a small response overtakes", async () => {
+    await sendRequest(node.port, "PUT", "/key/large", { body: "x".repeat(100_000) });
+    const write = { put: { key: "a", value: "v" } };
+    const responses = await run(
+      encodeFrames([transactionFrame(write, { get: { key: "large" } }), transactionFrame(write)]),
+    );
+    expect(responses.filter((each) => each !== "1 200")).to.deep.equal(["0 100", "0 100", "0 100", "0 200"]);
+    expect(responses.indexOf("1 200")).to.be.within(0, 3);
   });
 
   it("renews leases, each with its own result", async () => {
@@ -140,6 +171,29 @@ describe("POST /batch", () => {
     const counts = await Promise.all(Array.from({ length: 6 }, () => lossy.increment("n")));
     expect(batches).to.equal(1);
     expect(counts).to.have.members([1, 2, 3, 4, 5, 6]);
+  });
+
+  it("applies each transaction of a lost batch once", async () => {
+    let batches = 0;
+    const lossy = await connect(() => {
+      if (++batches === 1) throw new TransportError("reset", true);
+    });
+    await Promise.all(Array.from({ length: 6 }, () => lossy.txn({ then: [{ put: { key: "n", value: "v" } }] })));
+    expect(batches).to.equal(1);
+    expect(await versionOf(lossy, "n")).to.equal(6);
+  });
+
+  it("returns the large results of transactions in their batch", async () => {
+    let batches = 0;
+    const writer = await connect(() => batches++);
+    const values = [Buffer.of(1), Buffer.alloc(150_000, 200), Buffer.alloc(70_000, 65), Buffer.of(2)];
+    for (const [at, value] of values.entries()) await writer.put(`k${at}`, value);
+    const found = await Promise.all(
+      values.map((_, at) => writer.txn({ then: [{ get: { key: `k${at}` } }, { put: { key: "n", value: "v" } }] })),
+    );
+    expect(found.map(({ results }) => Buffer.from(itemIn(results?.[0])?.value ?? []))).to.deep.equal(values);
+    expect(batches).to.equal(1);
+    expect(await versionOf(writer, "n")).to.equal(4);
   });
 
   it("returns small values in the batch, and a large one alone", async () => {

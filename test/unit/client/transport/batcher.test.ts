@@ -25,6 +25,7 @@ interface Sent extends TransportRequest {
 const endpoint = new URL("http://node.test");
 const nodeError = '{"code":"BAD_REQUEST","outcome":"not-applied"}';
 const batchHeaders = { "content-type": batchType };
+const transaction = { method: "POST", path: "/txn", headers: { "balsa-session": "s" } } as const;
 
 function frame(index: number, status: number): Buffer {
   return encodeFrames([{ head: `${index}\n${status}\nETag\n"${index}"`, body: Buffer.alloc(0) }]);
@@ -134,6 +135,7 @@ describe("the client's batches", () => {
       { path: "/watch" },
       { path: `/key/${"k".repeat(2048)}` },
       { headers: { range: "bytes=0-1" } },
+      { ...transaction, headers: {} },
     ];
     for (const changes of excluded) void put("a", changes);
     expect(sent).to.have.length(excluded.length);
@@ -171,6 +173,25 @@ describe("the client's batches", () => {
       for (const key of ["c", "d"]) void put(key);
       expect(paths()).to.deep.equal(["/key/a", "/key/b", "/key/c", "/key/d"]);
     });
+
+  it("still carry keys after a node has rejected a transaction, which then goes alone", async () => {
+    const [batch, outcomes] = await sendTwo(transaction);
+    batch.respond(400, {}, nodeError);
+    await nextIteration();
+    expect(paths()).to.deep.equal(["/txn", "/key/b"]);
+    for (const request of sent.splice(0)) request.respond(200);
+    expect(await Promise.all(outcomes)).to.deep.equal([200, 200]);
+    for (const changes of [transaction, transaction, {}, {}]) void put("c", changes);
+    await nextIteration();
+    expect(paths()).to.deep.equal(["/txn", "/txn", "/batch"]);
+  });
+
+  it("leave a transaction in doubt if its response ends after a part", async () => {
+    const [batch, outcomes] = await sendTwo(transaction);
+    batch.respond(200, batchHeaders).end(Buffer.concat([frame(0, 100), frame(1, 204)]));
+    expect(await Promise.all(outcomes)).to.deep.equal(["sent", 204]);
+    expect(sent).to.deep.equal([]);
+  });
 
   const failures: readonly (readonly [string, (batch: Sent) => unknown, readonly (number | string)[]])[] = [
     ["no connection", (batch) => batch.fail(new TransportError("refused", false)), ["unsent", "unsent"]],
