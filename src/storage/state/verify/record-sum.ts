@@ -13,6 +13,7 @@ import { keyOfCurrent, rangeOf, rowPrefixes, successorOf } from "../../../kv/row
 import { exchangeHash, type StateMeta } from "../../../kv/rows/meta.ts";
 import { hashOfRow, isDeletedRow, RecordFormatError, verifyRecord } from "../../../kv/rows/record.ts";
 import type { Gap, RowChange } from "../../../kv/rows/row.ts";
+import type { CheckedKeys } from "../cache/checked-keys.ts";
 import { MismatchError, mismatch } from "../mirrors/mismatch.ts";
 import type { StateStorage } from "../state-storage.ts";
 
@@ -54,17 +55,22 @@ export class RecordSum {
   }
 }
 
-/** Adds the state's records to `sum`, and describes their damage; null if there is none. Nothing may write meanwhile. */
+/**
+ * Adds the state's records to `sum` and `keys`, and describes their damage. Only if that is null have all been added.
+ * Nothing may write meanwhile.
+ */
 export async function inspectRecords(
   storage: Pick<StateStorage, "read">,
   meta: Hashed,
   sum: RecordSum = new RecordSum(),
+  keys?: CheckedKeys,
 ): Promise<string | null> {
   const range = rangeOf(rowPrefixes.current);
   try {
     for (let { from } = range; ;) {
       const rows = await storage.read({ from, to: range.to, ...readLimits, allowsGaps: true });
       sum.add(rows);
+      keys?.add(rows);
       const last = rows.at(-1);
       if (last === undefined || sum.hasFailed) return sum.damageOf(meta);
       from = successorOf(last.key);

@@ -4,9 +4,11 @@ import { expect } from "chai";
 import { describe, it } from "mocha";
 import { createCounterMemory, SharedCounters } from "../../../../src/actors/runtime/shared-counters.ts";
 import { applyBatch } from "../../../../src/kv/machine/machine.ts";
+import { currentKey } from "../../../../src/kv/rows/keys.ts";
 import { ReadAhead } from "../../../../src/kv/rows/read-ahead.ts";
 import { inlineJobs } from "../../../../src/storage/snapshot/jobs.ts";
 import { SnapshotDirectory } from "../../../../src/storage/snapshot/snapshot-directory.ts";
+import { hashOfKey } from "../../../../src/storage/state/cache/key-hash.ts";
 import { LevelStateView } from "../../../../src/storage/state/level-state-view.ts";
 import { type RedoBatch, RedoFile } from "../../../../src/storage/state/redo-file.ts";
 import { StateGenerations } from "../../../../src/storage/state-generations.ts";
@@ -15,7 +17,7 @@ import { runToCompletion } from "../../kv/support.ts";
 import { apply, batchOptions, bytes, cleansUp, cleanUp, del, owner, put, TestLevelHandles } from "./support.ts";
 
 /** A state with `a` and `b`. A batch that changes one and deletes the other exists only in its redo file. */
-async function withPendingBatch(changes: Partial<RedoBatch> = {}) {
+async function withPendingBatch(changes: Partial<RedoBatch> = {}, entries = [put("a", "2"), del("b")]) {
   const home = temporaryDirectory();
   const snapshots = await SnapshotDirectory.open(join(home, "snapshots"));
   const generations = new StateGenerations(
@@ -27,7 +29,7 @@ async function withPendingBatch(changes: Partial<RedoBatch> = {}) {
   const opened = await generations.open();
   const { meta: written } = await apply(opened.storage, opened.meta, [put("a", "1"), put("b", "1")]);
   const options = { ...batchOptions, readAhead: new ReadAhead() };
-  const pending = runToCompletion(applyBatch(written, opened.storage, [put("a", "2"), del("b")], options));
+  const pending = runToCompletion(applyBatch(written, opened.storage, entries, options));
   const file = new RedoFile(opened.path);
   file.save({ number: pending.meta.batch, afterIndex: written.appliedIndex, rows: pending.rows, ...changes });
   file.close();
@@ -65,6 +67,13 @@ describe("a batch that LevelDB does not have yet", () => {
     expect({ meta, warnings }).to.deep.equal({ meta: pending.meta, warnings: [] });
     for (const { key, value } of pending.rows) expect(storage.get(key)).to.deep.equal(Buffer.from(value ?? []));
     expect(await readdir(path)).not.to.include("redo");
+  });
+
+  it("has its new keys in the filter of the next start, beside deleted ones", async () => {
+    const { reopened } = await withPendingBatch({}, [put("c", "1"), del("b")]);
+    const filter = (await reopened()).checkedKeys?.take();
+    const found = ["a", "b", "c", "d"].map((key) => filter?.mayContain(hashOfKey(currentKey(bytes(key)))));
+    expect(found).to.deep.equal([true, true, true, false]);
   });
 
   for (const [what, changes] of [

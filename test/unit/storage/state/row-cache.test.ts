@@ -10,6 +10,7 @@ import {
   writeSessionKey,
 } from "../../../../src/kv/rows/keys.ts";
 import type { RowChange, RowChanges } from "../../../../src/kv/rows/row.ts";
+import { CheckedKeys } from "../../../../src/storage/state/cache/checked-keys.ts";
 import { RowCache, type RowCacheLimits } from "../../../../src/storage/state/cache/row-cache.ts";
 import { LevelStateStorage } from "../../../../src/storage/state/level-state-storage.ts";
 import { collectGarbage } from "../../../support/garbage.ts";
@@ -74,8 +75,8 @@ describe("the row cache", () => {
   const failures: unknown[] = [];
   afterEach(() => void failures.splice(0));
 
-  function known(storage: RecordingStorage, changes: Partial<RowCacheLimits> = {}): RowCache {
-    const rows = new RowCache(storage, (cause) => failures.push(cause), { ...limits, ...changes });
+  function known(storage: RecordingStorage, changes: Partial<RowCacheLimits> = {}, keys?: CheckedKeys): RowCache {
+    const rows = new RowCache(storage, (cause) => failures.push(cause), { ...limits, ...changes }, keys);
     cleanUp(() => rows.close());
     return rows;
   }
@@ -93,6 +94,27 @@ describe("the row cache", () => {
     expect(rows.get(metaKey)).to.equal(undefined);
     expect(storage.requested).to.deep.equal(["kold", "ss", "m"]);
   });
+
+  for (const [name, filterBytesMax, scans] of [
+    ["scans only the request ids if the check has found the current keys", limits.filterBytesMax, 1],
+    ["scans all keys if the check has found too many", 1, 2],
+  ] as const)
+    it(name, async () => {
+      const storage = new RecordingStorage();
+      const [old, id] = [keyOf("old"), idempotencyRecordKey(bytes("s"))];
+      await storage.write([change(old, "1"), change(id, "1")]);
+      const keys = new CheckedKeys(filterBytesMax);
+      keys.add([{ key: old }]);
+      const rows = known(storage, {}, keys);
+      await rows.write([change(keyOf("early"), "1")]);
+      await rows.filterBuilt();
+      rows.dropRecent();
+      expect(storage.scans).to.equal(scans);
+      for (const key of [old, id, keyOf("early")]) expect(rows.get(key)).to.deep.equal(bytes("1"));
+      expect(rows.get(keyOf("new"))).to.equal(undefined);
+      expect(storage.requested).not.to.include("knew");
+      expect(keys.take()).to.equal(undefined);
+    });
 
   it("caches the rows of write sessions, and never rules one out", async () => {
     const storage = new RecordingStorage();
