@@ -17,6 +17,7 @@ export const parts = [
   "aged",
   "sustained",
   "sustained-128k",
+  "one-app",
   "redis",
   "socket.io",
   "queues",
@@ -41,12 +42,13 @@ const appWorkloadNames = appWorkloads.map(({ name }) => name);
 export const usage: string = `npm run bench                        Balsa beside etcd and Redis, through their Node.js clients
     --parts A,B              ${parts.join(", ")} (default all)
                              listing reads pages of 500 keys
+                             one-app is one app with its own node, beside Redis and node:sqlite
     --workloads A,B          ${workloadNames.join(", ")} (default all)
                              of the part redis: ${appWorkloadNames.join(", ")}
     --rounds N               slices of each store, for each workload (default 3); imports, lines, groups, rates and
                              transact have 8 pairs in each, tenants, http-items, continuous and history 4,
                              and workflows 2
-    --seconds X              length of such a slice (default 1)
+    --seconds X              length of such a slice (default 1); those of one-app take 0.4 of it
     --keys N                 keys of the longest listing, scans and heavy (default 100000); aged deletes a fifth
                              lines: items of the blocked line, beside a hundredth as many lines of 3 items
                              groups: items of the backlog, and a thousandth as many groups; tenants has a tenth as many

@@ -13,6 +13,7 @@ import type { Comparison } from "./comparison.ts";
 import { startEtcd } from "./etcd.ts";
 import { benchFeatures } from "./features/part.ts";
 import { measureRounds, measureSlice, measureWorkload, type Run, startRun } from "./measure.ts";
+import { benchOneApp } from "./one-app/part.ts";
 import type { Part, StoresOptions } from "./options.ts";
 import { benchHeavyRequests } from "./ranges/heavy.ts";
 import { benchHistory } from "./ranges/history.ts";
@@ -54,6 +55,7 @@ const titles: Readonly<Record<Part, string>> = {
   aged: "CPU time of one node for a call among deleted keys or with an old history, and for the same call without",
   sustained: "Sustained puts, without TLS",
   "sustained-128k": "Sustained puts of 128 KiB while Balsa drops history, without TLS",
+  "one-app": "One app with values of 200 bytes, on `auto` alone, on one Redis server and on `node:sqlite`",
   redis: "One Express app as three instances, on `auto` with a secret and on Redis",
   "socket.io": "Three Socket.IO servers, on `auto` with a secret and on `@socket.io/redis-adapter`",
   queues: "A queue with items of 200 bytes and three instances, on `auto` with a secret and on BullMQ",
@@ -73,6 +75,7 @@ const titles: Readonly<Record<Part, string>> = {
 /** The parts that start their own stores. One that returns only its text always holds. */
 const standalone: Partial<Record<Part, (stage: Stage, options: StoresOptions) => Promise<Comparison | string>>> = {
   aged: benchAged,
+  "one-app": benchOneApp,
   redis: benchRedis,
   "socket.io": benchSocketIo,
   queues: benchQueues,

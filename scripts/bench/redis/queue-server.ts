@@ -8,21 +8,12 @@ import { once } from "node:events";
 import express from "express";
 import type * as library from "../../../src/index.ts";
 import type { AppSettings } from "./app.ts";
+import { opts, type Queue, queuesOnBalsa, queuesOnRedis, type Stop, value } from "./queue-backends.ts";
 
 /** One operation. `endedAt` is from `Date.now()`, which all processes share. */
 export interface Sample {
   readonly endedAt: number;
   readonly latencyMs: number;
-}
-
-/** Resolves when no operation is in progress. */
-type Stop = () => Promise<unknown>;
-
-interface Queue {
-  add(): Promise<unknown>;
-  addMany(count: number): Promise<unknown>;
-  countWaiting(): Promise<number>;
-  work(concurrency: number, run: () => void): Stop;
 }
 
 interface Backend {
@@ -33,31 +24,18 @@ interface Backend {
   readonly countCopies: () => Promise<number>;
 }
 
-const value = { text: "x".repeat(200) };
 const fillBatch = 500;
 
 async function onBalsa(options: library.AutoOptions): Promise<Backend> {
   // From the bundle, as in an app.
   const { auto } = (await import(import.meta.resolve("balsa"))) as typeof library;
   const { client } = await auto(options);
-  const open = (name: string): Queue => {
-    const queue = client.queue(name);
-    return {
-      add: () => queue.add(value),
-      addMany: (length) => queue.addMany(Array.from({ length }, () => ({ value }))),
-      countWaiting: async () => (await queue.counts()).waiting,
-      work(concurrency, run) {
-        const task = queue.work(run, { concurrency });
-        return () => task.stop();
-      },
-    };
-  };
   const addImport = (id: string, length: number) => {
     const items = Array.from({ length }, () => ({ value }));
     return client.queue("rows").addBatch(id, items, { finally: { queue: client.queue("imports"), value: id } });
   };
   return {
-    open,
+    open: queuesOnBalsa(client),
     addImport,
     countCopies: async () => (await client.members.list()).filter(({ role }) => role === "voter").length,
   };
@@ -68,20 +46,7 @@ async function onRedis(port: number): Promise<Backend> {
   const { Redis } = await import("ioredis");
   const connection = { host: "127.0.0.1", port };
   const client = new Redis(connection);
-  // Balsa keeps no completed item either.
-  const opts = { removeOnComplete: true };
-  const open = (name: string): Queue => {
-    const queue = new bullmq.Queue(name, { connection, defaultJobOptions: opts });
-    return {
-      add: () => queue.add("item", value),
-      addMany: (length) => queue.addBulk(Array.from({ length }, () => ({ name: "item", data: value }))),
-      countWaiting: () => queue.getWaitingCount(),
-      work(concurrency, run) {
-        const worker = new bullmq.Worker(name, async () => run(), { connection, concurrency });
-        return () => worker.close();
-      },
-    };
-  };
+  const open = await queuesOnRedis(connection);
   const flows = new bullmq.FlowProducer({ connection });
   const addImport = (id: string, length: number) => {
     const children = Array.from({ length }, () => ({ name: "item", queueName: "rows", data: value, opts }));

@@ -60,15 +60,18 @@ export async function startOnRedis(stage: Stage, program: Program): Promise<Setu
   return await startInstances(stage, "Redis", program, settings, servers);
 }
 
-/** Starts a server that syncs every write, and two replicas, which may not have connected yet. */
-export async function startRedis(stage: Stage): Promise<{ redisPort: number; servers: readonly Child[] }> {
-  const ports = await freePorts(copies);
+/** Starts a server that syncs every write, and its replicas, which may not have connected yet. */
+export async function startRedis(
+  stage: Stage,
+  replicas: number = copies - 1,
+): Promise<{ redisPort: number; servers: readonly Child[] }> {
+  const ports = await freePorts(1 + replicas);
   const [redisPort = 0] = ports;
   const servers: Child[] = [];
   for (const port of ports) {
     const directory = join(stage.directory, `redis-${port}`);
     mkdirSync(directory);
-    const server = start(stage, "redis-server", [
+    const server = startProgram(stage, "redis-server", [
       ...["--bind", "127.0.0.1", "--port", String(port), "--dir", directory],
       ...["--save", "", "--appendonly", "yes", "--appendfsync", "always", "--repl-diskless-sync-delay", "0"],
       ...(port === redisPort ? [] : ["--replicaof", "127.0.0.1", String(redisPort)]),
@@ -89,7 +92,7 @@ async function startInstances(
 ): Promise<Setup> {
   const appPath = bundleApp(new URL(program, import.meta.url));
   const instances = settings.map((each) =>
-    start(stage, process.execPath, [appPath], { NODE_ENV: "production", APP_SETTINGS: JSON.stringify(each) }),
+    startProgram(stage, process.execPath, [appPath], { NODE_ENV: "production", APP_SETTINGS: JSON.stringify(each) }),
   );
   const lines = await Promise.all(instances.map((instance) => printed(instance, /ready after (\d+) ms/)));
   const ports = settings.map(({ port }) => port);
@@ -106,14 +109,19 @@ async function startInstances(
   };
 }
 
-function start(stage: Stage, program: string, args: readonly string[], env: NodeJS.ProcessEnv = {}): Child {
+export function startProgram(
+  stage: Stage,
+  program: string,
+  args: readonly string[],
+  env: NodeJS.ProcessEnv = {},
+): Child {
   const child = new Child(program, args, { ownGroup: true, env: { ...process.env, ...env } });
   stage.defer(() => child.process.kill("SIGKILL") && child.exited);
   return child;
 }
 
 /** Throws, with the program's output, if it ends or takes too long. */
-async function printed(child: Child, pattern: RegExp): Promise<RegExpExecArray> {
+export async function printed(child: Child, pattern: RegExp): Promise<RegExpExecArray> {
   const found = await until(startMsMax, async () => {
     const hasEnded = child.process.exitCode !== null || child.process.signalCode !== null;
     return hasEnded ? null : (pattern.exec(String(child.output("stdout"))) ?? undefined);
