@@ -24,6 +24,8 @@ import { hasCode } from "../support/thrown.ts";
 import type { BufferedResponse } from "../transport/exchange.ts";
 
 const requestsMax = 8;
+/** Transactions that end jobs have a limit of their own, so that those of a busy worker share batches and commits. */
+const jobEndsMax = 32;
 /** A request stops waiting for its slot if none of those ahead of it gets a response for this long. */
 const queuedMsMax = 30_000;
 /** The longest that a stopping task waits for a cluster that does not respond. */
@@ -35,6 +37,7 @@ type Request = Omit<Call, "retryPolicy">;
 export class TaskRequests {
   readonly link: ClusterLink;
   readonly #semaphore = new Semaphore(requestsMax);
+  readonly #jobEnds = new Semaphore(jobEndsMax);
   /** The requests in flight that have failed at every endpoint. */
   readonly #failing = new Set<Request>();
   readonly #outageListeners = new Set<() => void>();
@@ -45,25 +48,30 @@ export class TaskRequests {
   }
 
   /** Runs a request within the limit of all tasks. It must not wait for anything else. */
-  async limit<T>(request: () => Promise<T>, signal?: AbortSignal): Promise<T> {
+  limit<T>(request: () => Promise<T>, signal?: AbortSignal): Promise<T> {
+    return this.#within(this.#semaphore, request, signal);
+  }
+
+  async #within<T>(semaphore: Semaphore, request: () => Promise<T>, signal: AbortSignal | undefined): Promise<T> {
     signal?.throwIfAborted();
-    if (!this.#semaphore.tryAcquire()) await this.#awaitSlot(signal);
+    if (!semaphore.tryAcquire()) await this.#awaitSlot(semaphore, signal);
     try {
       return await request();
     } finally {
-      this.#semaphore.release();
+      semaphore.release();
     }
   }
 
   /** Runs a transaction within the limit. A read-only one bypasses the log. */
   async txn(
     transaction: Transaction,
-    { signal, cluster }: Pick<Call, "signal" | "cluster"> = {},
+    { signal, cluster, endsJob }: Pick<Call, "signal" | "cluster"> & { readonly endsJob?: boolean } = {},
   ): Promise<TransactionResult> {
     checkTransaction(transaction);
     const request = { ...transactionRequest(transaction), signal, cluster };
-    const send = () => this.send(request, isReadOnly(transaction) ? "read" : "write");
-    return parseTransactionResult(expectJson(await this.limit(send, signal)));
+    const kind = isReadOnly(transaction) ? "read" : "write";
+    const semaphore = endsJob === true && kind === "write" ? this.#jobEnds : this.#semaphore;
+    return parseTransactionResult(expectJson(await this.#within(semaphore, () => this.send(request, kind), signal)));
   }
 
   /** Sends a request at once. A recipe calls it inside `limit`. */
@@ -120,9 +128,9 @@ export class TaskRequests {
     this.#outageListeners.delete(listener);
   }
 
-  async #awaitSlot(signal: AbortSignal | undefined): Promise<void> {
+  async #awaitSlot(semaphore: Semaphore, signal: AbortSignal | undefined): Promise<void> {
     let hasSlot = false;
-    const slot = Promise.resolve(this.#semaphore.acquire()).then(() => {
+    const slot = Promise.resolve(semaphore.acquire()).then(() => {
       hasSlot = true;
     });
     let responses: number;
@@ -134,7 +142,7 @@ export class TaskRequests {
       timer?.cancel();
       if (hasSlot) return;
     } while (signal?.aborted !== true && this.#responses > responses);
-    void slot.then(() => this.#semaphore.release());
+    void slot.then(() => semaphore.release());
     signal?.throwIfAborted();
     const detail = "timed out before the request was sent: other tasks of this client were waiting for the cluster";
     throw new BalsaError("TIMEOUT", detail, "not-applied");

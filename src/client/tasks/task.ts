@@ -21,8 +21,8 @@ import type { LeaseShare } from "./shared-lease.ts";
 
 /**
  * Work that runs in the background until it is stopped. Its callbacks run in the `AsyncLocalStorage` context of the
- * call that registered them. A client's tasks send at most eight requests at a time. Like locks and elections, they
- * share one watch for every 500 names.
+ * call that registered them. A client's tasks send at most eight requests at a time, and 32 more that end jobs. Like
+ * locks and elections, they share one watch for every 500 names.
  */
 export interface Task {
   /**

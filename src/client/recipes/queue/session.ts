@@ -93,10 +93,11 @@ export class Session {
    * are nearly full, it sends the `smaller` transaction instead.
    */
   async decide(transaction: Transaction, { smaller, awaitSpace }: OnFullDisk = {}): Promise<Decision> {
+    const txn = (each: Transaction) => this.context.runtime.txn(each, { cluster: this.lease.cluster, endsJob: true });
     const send = (): Promise<TransactionResult> =>
-      this.txn(transaction).catch((cause: unknown) => {
+      txn(transaction).catch((cause: unknown) => {
         if (smaller === undefined || !isFullDisk(cause) || cause.outcome !== "not-applied") throw cause;
-        return this.txn(smaller);
+        return txn(smaller);
       });
     const { response, isRepeat } = await this.repeat(send, awaitSpace);
     return { ...response, isRepeat };

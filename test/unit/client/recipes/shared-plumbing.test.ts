@@ -90,6 +90,21 @@ describe("the tasks of one client", () => {
     expect(transport.watchesPeak).to.be.at.most(3);
   }).timeout(60_000);
 
+  it("end up to 32 jobs at a time", async () => {
+    const observed = new ObservedTransport(node, clock);
+    const own = new BalsaClient({ endpoints: [`http://${memoryAddress}`] }, observed);
+    const queue = own.queue("q");
+    await queue.addMany(Array.from({ length: 50 }, (_, value) => ({ value })));
+    const { promise: mayEnd, resolve } = Promise.withResolvers<void>();
+    const worker = queue.work((_, job) => mayEnd.then(() => job.done()), { concurrency: 50 });
+    await clock.advance(0);
+    resolve();
+    await clock.advance(0);
+    await worker.stop();
+    own.close();
+    expect(observed.requestsPeak).to.be.within(32, 42);
+  });
+
   it("wait for their requests' turn while the cluster responds, however slowly, and not in an outage", async () => {
     const followMany = () => Promise.allSettled(Array.from({ length: 100 }, () => client.follow("mine/")));
     transport.listingDelayMs = 3_000;
