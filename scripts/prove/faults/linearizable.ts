@@ -13,6 +13,7 @@ import { revisionViolations } from "../../history/revisions.ts";
 import { leaderOf, type Stage } from "../../stage/stage.ts";
 import { formatCount, formatMs } from "../../stage/table.ts";
 import { type Check, check, type Experiment, none, note } from "../experiment.ts";
+import { alone } from "./alone.ts";
 import { type Injected, injectFaults, type Resumption, resumptionsOf } from "./faults.ts";
 import { HistoryClients } from "./history-clients.ts";
 import { httpKeys } from "./http-keys.ts";
@@ -29,7 +30,8 @@ export const linearizable: Experiment = {
   does:
     `Three nodes, then five, ${defaultSeconds} s together (--seconds N): ${lanes} keys at a time with ${clientsPerLane} clients each, who get, ` +
     "put, delete and compare-and-set on random nodes, while nodes are killed and started again, paused, and cut off from " +
-    "each other in eight shapes. What every client saw goes to a file and to the checker.",
+    "each other in eight shapes. What every client saw goes to a file and to the checker. Then `linearizable:alone`.",
+  parts: [alone],
   async run(stage: Stage, { seconds = defaultSeconds }) {
     const directory = mkdtempSync(join(tmpdir(), "balsa-history-"));
     const checks: Check[] = [];
@@ -37,7 +39,7 @@ export const linearizable: Experiment = {
       const forMs = (seconds / sizes.length) * 1_000;
       checks.push(...(await underFaults(stage, size, forMs, join(directory, `${size}-nodes.jsonl`))));
     }
-    return checks;
+    return [...checks, ...(await alone.run(stage, {}))];
   },
 };
 
