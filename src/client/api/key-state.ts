@@ -3,7 +3,6 @@
  * The read behind `get`: from memory if the node has a read cache, and otherwise by a request.
  */
 
-import { bytesOf } from "../../base/bytes.ts";
 import { type ClusterLink, storeRevisionOf } from "../call/cluster-link.ts";
 import type { ReadOptions } from "../call/range.ts";
 import { errorOf, revisionIn } from "../call/response.ts";
@@ -35,20 +34,17 @@ export async function readKeyState(link: ClusterLink, path: string, options: Rea
 
 interface AppliedPut {
   readonly key: string;
-  readonly value: string;
+  readonly value: Uint8Array;
   readonly modRevision: number;
   readonly expires: Date | undefined;
 }
 
-/** Spares the next get its request. Keys that the program only writes stay out, so they displace nothing. */
-export function refreshReadCache(link: ClusterLink, response: BufferedResponse, put: AppliedPut): void {
+/** Spares the key's next get its request. */
+export function addToReadCache(link: ClusterLink, response: BufferedResponse, put: AppliedPut): void {
   const cache = link.readCache;
   if (cache === undefined || cache.clusterId !== link.clusterOf(response).id) return;
   const { key, value, modRevision, expires } = put;
-  const path = keyPath(key);
-  if (!cache.has(path)) return;
-  const record = { value: bytesOf(value), modRevision, ...(expires && { expires }) };
-  cache.add(path, { revision: modRevision, record });
+  cache.add(keyPath(key), { revision: modRevision, record: { value, modRevision, expires } });
 }
 
 /** Throws the error of any failure but a missing key. A proxy may drop the revision of that, which then counts as 0. */

@@ -33,7 +33,7 @@ interface Entry {
 }
 
 /** With the table's 1 MiB, and the arrays of `LRUCache`, which never shrink, this stays below 10 MiB. */
-const bytesMax = 7 * 1024 * 1024;
+const bytesMax = 6 * 1024 * 1024;
 /** One value must not displace hundreds. */
 const valueBytesMax = 64 * 1024;
 const entryOverheadBytes = 320;
@@ -97,10 +97,6 @@ class RecentReads implements ReadCache {
     entry.revision = revision;
     this.#counters.add("memoryReads", 1);
     return { revision, record: recordOf(entry) };
-  }
-
-  has(path: string): boolean {
-    return this.#entries.has(path);
   }
 
   add(path: string, { revision, record }: KeyState): void {

@@ -81,10 +81,12 @@ describe("repeated gets at the only member", () => {
   });
 
   it("take the program's own puts of text, with their expiry", async () => {
-    await cache("own");
+    await cache("own/other");
     await client.put("own", "ä", { expires: "1h" });
     expect(await hitsDuring(async () => expect(await client.get("own")).to.eql(await overHttp.get("own")))).to.equal(1);
     await client.put("own", "b", { keepExpiry: true });
+    expect(await client.get("own")).to.eql(await overHttp.get("own"));
+    await client.put("own", "leased", { ttl: "1h" });
     expect(await client.get("own")).to.eql(await overHttp.get("own"));
     await client.put("own", "c", { idempotencyKey: "own" });
     await overHttp.put("own", "d");

@@ -68,7 +68,8 @@ describe("the read cache of a node", () => {
     counters.set("aloneFromIndex", 12);
     expect([cache.find("/key/a", 0), caches.current()]).to.eql([undefined, undefined]);
     counters.set("appliedIndex", 12);
-    expect(caches.current()?.has("/key/a")).to.equal(false);
+    const next = caches.current() ?? expect.fail("there is no cache");
+    expect(next.find("/key/a", 0)).to.equal(undefined);
   });
 
   it("ends with a change of tokens", () => {
@@ -82,7 +83,7 @@ describe("the read cache of a node", () => {
       cache.add(path, { revision: 5, record: { ...record, value: Buffer.alloc(64 * 1024) } });
       cache.find("/key/a", 0);
     }
-    expect(paths.filter((path) => cache.has(path)).length).to.be.within(100, 128);
-    expect(cache.has("/key/a")).to.equal(true);
+    expect(paths.filter((path) => cache.find(path, 0)).length).to.be.within(80, 96);
+    expect(cache.find("/key/a", 0)).to.eql({ revision: 5, record });
   });
 });
