@@ -46,12 +46,13 @@ describe("console: the points of the charts", () => {
       `balsa_http_request_seconds_bucket{kind="${kind}",le="+Inf"} ${count}`,
     ]);
     lines.push(`balsa_http_requests_total{method="GET",status="2xx"} ${4 * count}`, "balsa_log_bytes 7");
+    lines.push(`balsa_memory_reads_total ${count}`);
     return { atMs, metrics: parseMetrics(lines.join("\n")) };
   }
 
   it("has rates and latencies without the console's own polls", () => {
     const [point] = withScrape([], scrapeAt(0, 10), scrapeAt(2_000, 30));
-    const rates = { readsPerSecond: 20, writesPerSecond: 10, errorsPerSecond: 0 };
+    const rates = { readsPerSecond: 30, writesPerSecond: 10, errorsPerSecond: 0 };
     expect(point).to.include({ ...rates, latencyP50Ms: 1, syncP50Ms: null, logBytes: 7 });
   });
 

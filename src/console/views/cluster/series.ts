@@ -65,7 +65,7 @@ function changesOf(before: Scrape, after: Scrape): Omit<ChartPoint, "atMs"> {
   const [latencyP50Ms = null, latencyP99Ms = null] = quantilesMs(requests, (it) => isRead(it) || isWrite(it));
   const [syncP50Ms = null, syncP99Ms = null] = quantilesMs("balsa_log_sync_seconds");
   return {
-    readsPerSecond: rate(`${requests}_count`, isRead),
+    readsPerSecond: rate(`${requests}_count`, isRead) + rate("balsa_memory_reads_total", () => true),
     writesPerSecond: rate(`${requests}_count`, isWrite),
     errorsPerSecond: rate("balsa_http_requests_total", ({ status }) => status === "5xx"),
     latencyP50Ms,
