@@ -14,7 +14,6 @@
  * All clients of a port have the node's own credentials. Still, a cache also ends with any change of tokens.
  */
 
-import { LRUCache } from "lru-cache";
 import type { SharedCounters } from "../../actors/runtime/shared-counters.ts";
 import { importedNow } from "../../base/async/clock.ts";
 import type { KeyState, ReadCache } from "../../client/transport/read-cache.ts";
@@ -32,11 +31,11 @@ interface Entry {
   readonly expiresAt: number | undefined;
 }
 
-/** With the table's 1 MiB, and the arrays of `LRUCache`, which never shrink, this stays below 10 MiB. */
-const bytesMax = 6 * 1024 * 1024;
+/** Two generations and the table's 1 MiB stay below 10 MiB. */
+const generationBytesMax = 4 * 1024 * 1024;
 /** One value must not displace hundreds. */
 const valueBytesMax = 64 * 1024;
-const entryOverheadBytes = 320;
+const entryOverheadBytes = 256;
 
 /** The caches of a node, one after the other. */
 export class ReadCaches {
@@ -67,7 +66,7 @@ class RecentReads implements ReadCache {
   readonly #metadataIndex: number;
   /** The table may lack the changes up to this revision. */
   readonly #startRevision: number;
-  readonly #entries = new LRUCache<string, Entry>({ maxSize: bytesMax, sizeCalculation: bytesOfEntry });
+  readonly #entries = new Generations();
 
   constructor(counters: SharedCounters, clusterId: string, aloneFromIndex: number) {
     this.clusterId = clusterId;
@@ -102,7 +101,7 @@ class RecentReads implements ReadCache {
   add(path: string, { revision, record }: KeyState): void {
     // A write that is repeated under an idempotency key returns its first revision, however old that is.
     if (revision < this.#startRevision) return;
-    if (record !== undefined && record.value.length > valueBytesMax) return void this.#entries.delete(path);
+    if (record !== undefined && record.value.length > valueBytesMax) return;
     this.#entries.set(path, {
       hash: hashOfKey(parseKeyPath(path, Number.POSITIVE_INFINITY)),
       revision,
@@ -110,6 +109,28 @@ class RecentReads implements ReadCache {
       modRevision: record?.modRevision ?? 0,
       expiresAt: record?.expires?.getTime(),
     });
+  }
+}
+
+/** Drops the entries that were not used for a generation. `lru-cache` would add to the start of every node. */
+class Generations {
+  #young = new Map<string, Entry>();
+  #old = new Map<string, Entry>();
+  #youngBytes = 0;
+
+  get(path: string): Entry | undefined {
+    const young = this.#young.get(path);
+    if (young !== undefined) return young;
+    const old = this.#old.get(path);
+    if (old !== undefined) this.set(path, old);
+    return old;
+  }
+
+  set(path: string, entry: Entry): void {
+    const replaced = this.#young.get(path);
+    this.#youngBytes += bytesOfEntry(entry, path) - (replaced === undefined ? 0 : bytesOfEntry(replaced, path));
+    this.#young.set(path, entry);
+    if (this.#youngBytes > generationBytesMax) [this.#old, this.#young, this.#youngBytes] = [this.#young, new Map(), 0];
   }
 }
 

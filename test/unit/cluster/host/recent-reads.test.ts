@@ -83,7 +83,8 @@ describe("the read cache of a node", () => {
       cache.add(path, { revision: 5, record: { ...record, value: Buffer.alloc(64 * 1024) } });
       cache.find("/key/a", 0);
     }
-    expect(paths.filter((path) => cache.find(path, 0)).length).to.be.within(80, 96);
     expect(cache.find("/key/a", 0)).to.eql({ revision: 5, record });
+    expect(paths.slice(0, -128).filter((path) => cache.find(path, 0))).to.eql([]);
+    expect(paths.slice(-32).filter((path) => cache.find(path, 0))).to.have.length(32);
   });
 });
