@@ -67,6 +67,7 @@ export const batchBugs: readonly PlantedBug[] = [
   {
     name: "a dead item counts again when it is retried or removed",
     guarantee: "each item counts once",
+    run: { seed: 4 },
     plant: () =>
       replace(
         QueueKeys.prototype,
