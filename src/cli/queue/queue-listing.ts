@@ -26,7 +26,7 @@ import { loadNamed, type Named, type PageRequest, type Reader, type RowPage } fr
 import { ValueStarts } from "../../client/inspect/value-starts.ts";
 import { clockOf, internalsOf } from "../../client/internals.ts";
 import { contextOfQueue } from "../../client/recipes/queue/adding/add-operation.ts";
-import { waitingKeyPages } from "../../client/recipes/queue/listing/waiting-keys.ts";
+import { type WaitingSelection, waitingKeyPages } from "../../client/recipes/queue/listing/waiting-keys.ts";
 import type { Flags } from "../args/resolve.ts";
 import { listingOutputOf, numberFlag, textFlag } from "../io/open-client.ts";
 import {
@@ -45,7 +45,6 @@ const states = ["dead", "running", "waiting", "done"] as const;
 
 type Pages<Row> = AsyncIterable<readonly Row[]>;
 type PausableRow = WaitingRow & { readonly groupPaused?: true };
-type Selection = Pick<ItemRow, "orderingKey" | "group">;
 
 export async function loadTimedQueue(reader: Reader, named: Named): Promise<TimedQueue> {
   return await addPauseEnd(internalsOf(reader.client).link, await loadQueue(reader, named));
@@ -83,7 +82,7 @@ export async function printItemList(reader: Reader, named: Named, flags: Flags):
       if (state === "done" && batch !== undefined) continue;
       if (state === "running" && queue.running.isCut)
         notices.push(`only the first ${countMax} running items were read`);
-      const pages = itemPages(reader, queue, state, textFlag(flags, "prefix") ?? "", { orderingKey, group });
+      const pages = itemPages(reader, queue, state, textFlag(flags, "prefix") ?? "", { orderingKey, group, batch });
       for await (const rows of upToLimit(selected(pages, state), flags, `${state} items`, notices)) {
         const values = new ValueStarts(named, bytesMax, state === "done" ? state : undefined);
         yield await values.addTo(reader, rows);
@@ -126,7 +125,7 @@ async function* itemPages(
   queue: QueueSummary,
   state: PrintedItem["state"],
   prefix: string,
-  selection: Selection,
+  selection: WaitingSelection,
 ): Pages<PrintedItem> {
   /** `first` are the items that `loadQueue` has found without a key of their state. */
   async function* itemsOf<Row extends ItemRow>(
@@ -181,11 +180,11 @@ async function* waitingPages(
   reader: Reader,
   queue: QueueSummary,
   prefix: string,
-  { orderingKey, group }: Selection,
+  selection: WaitingSelection,
 ): Pages<PausableRow> {
   const context = contextOfQueue.get(reader.client.queue(queue.name));
   assert(context !== undefined, "every queue of a client has a context");
-  for await (const keys of waitingKeyPages(context, orderingKey, prefix, group)) {
+  for await (const keys of waitingKeyPages(context, selection, prefix)) {
     const rows = keys.map((key) => rowOfWaiting(context.layout, key));
     const paused = queue.pausedGroups.count === 0 ? [] : await loadPausedGroups(reader, queue, rows);
     yield rows.map((row) => (paused.includes(row.group ?? "") ? { ...row, groupPaused: true } : row));

@@ -66,6 +66,19 @@ describe("service: counts", () => {
     put(0, keys);
   });
 
+  it("with a suffix read only what a range has lost at its start", async () => {
+    const countFrom = async (from: number): Promise<number[]> => {
+      const view = state.readView();
+      state.scannedRows = 0;
+      const source = { view, pause: async () => undefined };
+      const found = await counts.endingWith(Buffer.from("0")).countEach(source, [rangeOf(from, keys)], view.revision);
+      await view.close();
+      return [...found, state.scannedRows];
+    };
+    expect(await countFrom(0)).to.deep.equal([500, keys]);
+    expect(await countFrom(20)).to.deep.equal([498, 20]);
+  });
+
   it("read only a small range at either end of a counted one, and no history", async () => {
     await count(0, keys);
     put(0, 500);

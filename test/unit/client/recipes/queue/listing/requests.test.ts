@@ -21,7 +21,7 @@ describe("the requests of a work queue", () => {
     await stage.cluster.client.putJson(`balsa/queue/q/index/waiting/${name}`, { id: name, attempts: 0 });
     stage.requests.length = 0;
     expect(await stage.queue.count("delayed")).to.equal(152);
-    expect(stage.requests.some((request) => /^GET \/keys.*waiting/.test(request))).to.equal(false);
+    expect(stage.requests.map((request) => request.split("?")[0])).to.deep.equal(["GET /count", "GET /count"]);
     await stage.cluster.advance("1s");
     expect(await stage.queue.count("delayed")).to.equal(150);
   });
