@@ -58,7 +58,8 @@ interface Pass extends TicketRange {
   readonly rank: number;
 }
 
-const pageSize = 256;
+/** A wide page follows one without an item of the batch. */
+const pageSizes = { narrow: 256, wide: 1_000 };
 const pagesInFlightMax = 3;
 
 /** `onCancelled` gets the number of items of each transaction. */
@@ -127,12 +128,15 @@ async function* membersIn(
     const isSame: Compare = { key: layout.tickets + id, target: "createRevision", op: "=", operand: createRevision };
     return mayBeInBatch(id) ? { id, hasGroup: ticket["group"] !== undefined, isSame } : [];
   };
+  let limit = pageSizes.narrow;
   for (let before: string | Uint8Array | undefined = end; before !== undefined;) {
     const page: { readonly items: readonly Item[]; readonly cursor?: string | undefined } = await client.listPage(
       { start, end: before },
-      { limit: pageSize, order: "desc" },
+      { limit, order: "desc" },
     );
-    yield page.items.flatMap(memberOf);
+    const members = page.items.flatMap(memberOf);
+    limit = members.length === 0 ? pageSizes.wide : pageSizes.narrow;
+    yield members;
     before = page.cursor === undefined ? undefined : page.items.at(-1)?.key;
   }
 }

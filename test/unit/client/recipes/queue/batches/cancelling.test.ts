@@ -5,6 +5,8 @@
 
 import { expect } from "chai";
 import { describe, it } from "mocha";
+import { contextOfQueue } from "../../../../../../src/client/recipes/queue/adding/add-operation.ts";
+import { waitingKeyPages } from "../../../../../../src/client/recipes/queue/listing/waiting-keys.ts";
 import { drain, itemsOf, numbersBelow, queueKeys, withFinally } from "../../../../../support/client/batch-stage.ts";
 import { queueStage } from "../../../../../support/client/queue-stage.ts";
 import { collect } from "../../../../../support/streams.ts";
@@ -104,6 +106,26 @@ describe("the items of a batch", () => {
       expect(stage.requests.filter((request) => /^GET \/keys.*waiting/.test(request))).to.deep.equal([]);
     }
     runs[0]?.finish();
+  });
+
+  it("are found by the command line without the other waiting keys too", async () => {
+    await stage.queue.addMany(itemsOf(many));
+    await stage.queue.addBatch("b", itemsOf(3));
+    const context = contextOfQueue.get(stage.queue) ?? expect.fail("the queue has no context");
+    const selection = { orderingKey: undefined, group: undefined, batch: "b" };
+    expect((await collect(waitingKeyPages(context, selection, ""))).flat()).to.have.length(3);
+  });
+
+  it("are listed and cancelled with those of an earlier batch of this id, among many tickets", async () => {
+    await stage.queue.addBatch("b", [{ value: "earlier" }]);
+    await stage.queue.removeBatch("b");
+    await stage.queue.addBatch("other", itemsOf(1_400));
+    await stage.cluster.advance("1s");
+    await stage.queue.addBatch("b", [{ value: "later" }]);
+    expect(await valuesOf("waiting", { batch: "b" })).to.deep.equal(["earlier", "later"]);
+    stage.requests.length = 0;
+    expect(await stage.queue.cancelBatch("b")).to.equal(2);
+    expect(stage.requests.filter((request) => /^GET \/keys.*ticket/.test(request))).to.have.length(3);
   });
 
   it("are all listed if many have outlived the record of their batch", async () => {
