@@ -11,7 +11,7 @@ import { countBefore } from "../rows/sorted.ts";
 import { queuePrefixLengthOf } from "./take.ts";
 
 const queuesMax = 4096;
-/** The size of all cached names. The queue in use stays, even if it is larger. */
+/** The size of all cached names and values. The queue in use stays, even if it is larger. */
 const cachedBytesMax = 16 * 1024 * 1024;
 /** The names that a head may grow to by insertions. */
 const capacityMin = 2048;
@@ -24,6 +24,8 @@ export class Head {
   readonly #from: string;
   readonly #to: string;
   readonly #size: { bytes: number };
+  /** What was parsed of the values of some names, until those keys change. */
+  readonly #parsed = new Map<string, { readonly fields: object; readonly bytes: number }>();
   #boundary: string;
   #capacity = capacityMin;
 
@@ -56,8 +58,19 @@ export class Head {
     this.#boundary = `${name}\0`;
   }
 
+  fieldsOf(name: string): object | undefined {
+    return this.#parsed.get(name)?.fields;
+  }
+
+  /** For one of `names` that has no fields yet. `bytes` is the size of its value. */
+  remember(name: string, fields: object, bytes: number): void {
+    this.#parsed.set(name, { fields, bytes });
+    this.#size.bytes += bytes;
+  }
+
   onChange(name: string, exists: boolean): void {
     if (name < this.#from || name >= this.#boundary) return;
+    this.#forget(name);
     const { names } = this;
     const at = countBefore(names, (each) => each < name);
     if ((names[at] === name) === exists) return;
@@ -67,6 +80,13 @@ export class Head {
     if (names.length <= this.#capacity) return;
     this.#boundary = names.pop() ?? this.#from;
     this.#size.bytes -= this.#boundary.length;
+    this.#forget(this.#boundary);
+  }
+
+  #forget(name: string): void {
+    if (this.#parsed.size === 0) return;
+    this.#size.bytes -= this.#parsed.get(name)?.bytes ?? 0;
+    this.#parsed.delete(name);
   }
 }
 

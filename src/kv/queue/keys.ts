@@ -125,6 +125,18 @@ export class QueueKeys {
     return this.#execution.batch.queueHeads.headOf(this.prefix, range);
   }
 
+  /** For a take, and one of the head's names. Later takes share the result, until the key changes. */
+  recordInHead(head: Head, name: string): ItemRecord | undefined {
+    if (this.#used.get(name)?.drafted !== undefined) return parseItemRecord(this.get(name));
+    const known = head.fieldsOf(name);
+    if (known !== undefined) return known as ItemRecord;
+    const stored = this.get(name);
+    const fields = parseItemRecord(stored);
+    if (stored !== undefined && fields !== undefined && stored.value.length <= flatRecordBytesMax)
+      head.remember(name, fields, stored.value.length);
+    return fields;
+  }
+
   /** Extends the head until it has `count` names, or all of its range. */
   *load(head: Head, count: number): Steps<void> {
     if (head.names.length >= count || head.isComplete) return;

@@ -84,7 +84,7 @@ export class StoppingAttempts {
     const attempts = new StoppingAttempts();
     for (const [at, name] of head.names.slice(0, runningLimitMax).entries()) {
       if (at % keysPerStep === keysPerStep - 1) yield null;
-      const record = parseItemRecord(keys.get(name));
+      const record = keys.recordInHead(head, name);
       if (record !== undefined && isCount(record["end"])) attempts.#add(record, record["end"] - keys.time);
     }
     return attempts;

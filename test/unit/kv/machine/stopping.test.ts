@@ -3,6 +3,7 @@
  * What cluster version 19 adds to cancellations, and that version 18 lacks it. The writes are those of every release.
  */
 
+import { mock } from "node:test";
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import type { Operation } from "../../../../src/kv/command.ts";
@@ -35,8 +36,8 @@ const cancel = txn(
 /** Item 1 runs, and is the only one of a batch. Item 2 waits behind it in their group. */
 function running(clusterVersion: number) {
   const rows = new Rows();
-  const apply = (operation: Operation, time = 0) =>
-    rows.apply([operation].map((each) => ({ ...command(each, time), clusterVersion })));
+  const apply = (operations: Operation | Operation[], time = 0) =>
+    rows.apply([operations].flat().map((each) => ({ ...command(each, time), clusterVersion })));
   const below = (start: string): unknown[] =>
     [...rows.current()].flatMap(([name, record]) =>
       record.kind === "value" && name.startsWith(`balsa/queue/${start}`) ? [JSON.parse(text(record.value))] : [],
@@ -61,6 +62,20 @@ describe("a cancellation in the state machine", () => {
     expect(below("q/running/")).to.deep.equal([]);
     apply(take(1), 10_100);
     expect(below("q/running/")[0]).to.include({ id: "2" });
+  });
+
+  it("is parsed by one take, and again only after a change", () => {
+    const { apply, below } = running(19);
+    const stopping = (group: string) => txn(put("q/index/stopping/v/0.1", { id: "0", end: 5_000, group }));
+    apply(txn(remove("q/item/1"), remove("q/running/w/0"), remove("q/held/w/0")));
+    const parse = mock.method(JSON, "parse");
+    try {
+      apply([stopping("Zw"), take(1), take(2), take(3), stopping("aA"), take(4), take(5)]);
+    } finally {
+      parse.mock.restore();
+    }
+    expect(parse.mock.calls.filter((call) => call.arguments[0].includes('"end":5000'))).to.have.length(2);
+    expect(below("q/running/w/4")[0]).to.include({ id: "2" });
   });
 
   it("writes to no queue that has not stored the last step", () => {
