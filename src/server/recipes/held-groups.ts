@@ -7,6 +7,7 @@
 import { textOf } from "../../base/bytes.ts";
 import { endOfFolder, isParked, lineBehind, lineOfGroup, pauseFolder, startOfLine } from "../../base/queue-format.ts";
 import { parseWaiting, type QueueLayout } from "../../client/recipes/queue/layout.ts";
+import type { KeyRecord } from "../../kv/rows/record.ts";
 import type { PacedReader } from "./paced-reader.ts";
 
 /** Groups are named by their `lineOfGroup`. */
@@ -58,9 +59,9 @@ export async function readHeldGroups(
   const folder = layout.prefix + pauseFolder;
   const paused = new Set<string>();
   let endlessPauses = 0;
-  for (const key of (await reader.list(folder)).map((pause) => textOf(pause.key))) {
-    paused.add(lineOfGroup(key.slice(folder.length)));
-    if (await isEndlessPause(reader, key)) endlessPauses += 1;
+  for await (const pause of reader.heads(folder)) {
+    paused.add(lineOfGroup(textOf(pause.key).slice(folder.length)));
+    if (isEndlessPause(pause)) endlessPauses += 1;
   }
   const backlogs = new Map<string, number>();
   const items = { pause: 0, rate: 0 };
@@ -74,8 +75,7 @@ export async function readHeldGroups(
 }
 
 /** A timed pause has a time to live, or an expiry after an import. */
-export async function isEndlessPause(reader: PacedReader, key: string): Promise<boolean> {
-  const record = await reader.record(key);
+export function isEndlessPause(record: Omit<KeyRecord, "value"> | undefined): boolean {
   return record?.leaseId === 0 && record.expiresAt === undefined;
 }
 

@@ -76,6 +76,11 @@ export class PacedReader {
       yield { key, value: value ?? noBytes, modRevision };
   }
 
+  /** The keys below the prefix, without their values. */
+  heads(prefix: string): AsyncGenerator<KeyItem> {
+    return this.#items(rangeBelow(prefix), false);
+  }
+
   async firstKey(start: string, end: string): Promise<Uint8Array | undefined> {
     for await (const { key } of this.#items({ from: bytesOf(start), to: bytesOf(end) }, false)) return key;
     return undefined;

@@ -113,9 +113,9 @@ async function readQueue(reader: PacedReader, named: Named, changes: QueueChange
     isAlive,
     readFirst: async ({ start, end }) => (keys.waiting === 0 ? undefined : reader.firstKey(start, end)),
   });
-  const isPaused = (await reader.get(layout.paused)) !== undefined;
-  const endlessPauses = heldGroups.endlessPauses + Number(isPaused && (await isEndlessPause(reader, layout.paused)));
-  const holds = { isPaused, heldGroups, endlessPauses };
+  const pause = await reader.record(layout.paused);
+  const endlessPauses = heldGroups.endlessPauses + Number(isEndlessPause(pause));
+  const holds = { isPaused: pause !== undefined, heldGroups, endlessPauses };
   const repeatTick = await readRepeatTick(reader, layout);
   const openBatches = await (changes === undefined
     ? findOpenBatches(reader, named.prefix)
