@@ -5,7 +5,7 @@
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
-import { closeSync, existsSync, mkdirSync, openSync, readFileSync, writeFileSync } from "node:fs";
+import { closeSync, existsSync, mkdirSync, openSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { join, resolve } from "node:path";
 import { Skipped } from "../../install/project.ts";
@@ -145,6 +145,8 @@ async function installTools(stage: Stage): Promise<void> {
   };
   // The smaller download comes first.
   if (!existsSync(nodeExe)) {
+    // A failed install leaves a folder, in which micromamba refuses to install.
+    rmSync(nodeFolder, { recursive: true, force: true });
     const source = ["--platform", "win-64", "--override-channels", "-c", "conda-forge", "--no-deps"];
     await install("node.exe", "micromamba", ["create", "-y", "-p", nodeFolder, ...source, `nodejs=${nodeMajor}`]);
   }
