@@ -22,7 +22,8 @@ import { hashOfKey } from "../../storage/state/cache/key-hash.ts";
 import { KeyRevisions } from "../../storage/state/cache/key-revisions.ts";
 
 interface Entry {
-  readonly hash: number;
+  /** The key's, from the first search on. Most entries that a put adds are never read. */
+  hash: number | undefined;
   /** The latest revision at which the key is known to have had this state. */
   revision: number;
   /** As Latin-1, because a string is immutable and retains no pool of buffers. Undefined for a missing key. */
@@ -87,6 +88,7 @@ class RecentReads implements ReadCache {
   find(path: string, seenRevision: number): KeyState | undefined {
     const entry = this.#entries.get(path);
     if (entry === undefined || !isLive(entry)) return undefined;
+    entry.hash ??= hashOfKey(parseKeyPath(path, Number.POSITIVE_INFINITY));
     // The order matters. The table covers a revision that was read before it, unless the cache has ended by then.
     const revision = this.#counters.get("revisionApplied");
     if (this.#keyRevisions.mayHaveChangedAfter(entry.hash, entry.revision)) return undefined;
@@ -103,7 +105,7 @@ class RecentReads implements ReadCache {
     if (revision < this.#startRevision) return;
     if (record !== undefined && record.value.length > valueBytesMax) return;
     this.#entries.set(path, {
-      hash: hashOfKey(parseKeyPath(path, Number.POSITIVE_INFINITY)),
+      hash: undefined,
       revision,
       value: record && latin1Of(record.value),
       modRevision: record?.modRevision ?? 0,
