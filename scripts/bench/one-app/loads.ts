@@ -12,6 +12,8 @@ import type { Backend } from "./backend.ts";
 /** Runs one slice, and resolves with the number of its operations. */
 export type RunSlice = () => Promise<number>;
 
+type Step = (at: number) => unknown;
+
 export interface Load {
   readonly title: string;
   readonly callers: number;
@@ -26,11 +28,7 @@ const { text } = value;
 let lastName = 0;
 
 /** Each caller repeats `step`, at least once, until `isOver`. Resolves with the number of steps. */
-async function repeat(
-  callers: number,
-  isOver: (steps: number) => boolean,
-  step: (at: number) => unknown,
-): Promise<number> {
+async function repeat(callers: number, isOver: (steps: number) => boolean, step: Step): Promise<number> {
   let steps = 0;
   const call = async (): Promise<void> => {
     do await step(steps++);
@@ -40,7 +38,8 @@ async function repeat(
   return steps;
 }
 
-function timed(title: string, start: (backend: Backend) => Promise<(at: number) => unknown>): Load[] {
+/** With `repeats`, each key is read once before each slice, since the other loads displace it from any cache. */
+function timed(title: string, start: (backend: Backend) => Promise<Step>, repeats = false): Load[] {
   const started = new WeakMap<Backend, ReturnType<typeof start>>();
   let earlierSteps = 0;
   return [1, 48].map((callers) => ({
@@ -48,6 +47,7 @@ function timed(title: string, start: (backend: Backend) => Promise<(at: number) 
     callers,
     async prepare(backend, seconds) {
       const step = await started.getOrInsertComputed(backend, start);
+      if (repeats) await repeat(48, (steps) => steps >= keyCount, step);
       return async () => {
         const deadline = performance.now() + seconds * 1_000;
         const steps = await repeat(
@@ -126,15 +126,16 @@ function work(callers: number, perSecond: number): Load {
   return { title: "queue: work", callers, prepare };
 }
 
+async function startGets(backend: Backend): Promise<Step> {
+  await fill(backend, "get/", keyCount);
+  return (at) => read(backend, `get/${at}`);
+}
+
 export const loads: readonly Load[] = [
-  ...timed("repeated get", async (backend) => {
-    await fill(backend, "get/", keyCount);
-    for (let at = 0; at < keyCount; at++) await read(backend, `get/${at}`);
-    return (at) => read(backend, `get/${at}`);
-  }),
+  ...timed("repeated get", startGets, true),
   firstReads(1, 6_000),
   firstReads(48, 16_000),
-  ...timed("session read", (backend) => startSessions(backend, false)),
+  ...timed("session read", (backend) => startSessions(backend, false), true),
   ...timed("put", async (backend) => (at) => backend.put(`put/${at}`, text)),
   ...timed("session write", (backend) => startSessions(backend, true)),
   ...timed("exact rate limit", async ({ limits }) => {
