@@ -102,7 +102,11 @@ export const errorKinds: Readonly<Record<ErrorCode, ErrorKind>> = {
   UNSUPPORTED_ENCODING: rejected(415, "The body is encoded", "Send it without Content-Encoding."),
   RANGE_NOT_SATISFIABLE: rejected(416, "The value ends before the range begins", "Request a range within the value."),
   WRONG_HOST: rejected(421, "This node does not serve that Host", "Name it with --allowed-host."),
-  IDEMPOTENCY_MISMATCH: rejected(422, "Another request has this idempotency key or number", "Use a fresh one."),
+  IDEMPOTENCY_MISMATCH: rejected(
+    422,
+    "Another request has this idempotency key or number",
+    "Repeat a write unchanged, and give a new write a fresh one.",
+  ),
   HEADERS_TOO_LARGE: rejected(431, "The header is larger than the limit", "Send a shorter header."),
   INTERNAL: uncertain(500, "The node failed", "Read the state before you try again."),
   SOURCE_FAILED: rejected(502, "The source of the cache group failed", "Try again later."),

@@ -281,7 +281,8 @@ describe("a write of the client", () => {
     });
     const error = await errorFrom(clientOf([fake.endpoint]).put("a", "1"));
     expect(error.message).to.equal(
-      'put("a"): this idempotencyKey was sent with another request; what was given is too large',
+      'put("a"): this idempotencyKey was sent with another request; what was given is too large. ' +
+        "A write that may be repeated needs a fixed Date in expires, not a duration",
     );
   });
 
