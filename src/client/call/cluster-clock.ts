@@ -14,6 +14,8 @@ export class ClusterClock implements Clock {
   #offsetMs = 0;
   /** The `wallEpochMs` of the last correction. */
   #epochMs = 0;
+  /** The last result of `keepInOrder`. */
+  #orderedMs = 0;
 
   constructor(own: Clock) {
     this.#own = own;
@@ -51,6 +53,15 @@ export class ClusterClock implements Clock {
   /** Converts a time of the cluster for a library, which compares it with the process's clock. */
   processDateOf(clusterMs: number): Date {
     return new Date(clusterMs - this.offsetMs);
+  }
+
+  /**
+   * For the times by which things sort, such as a queue's items. The correction of a fast clock sets `now` back, so later
+   * ones would overtake. They share the last time instead, but never run further ahead than the process's clock.
+   */
+  keepInOrder(clusterMs: number): number {
+    this.#orderedMs = Math.max(clusterMs, Math.min(this.#orderedMs, clusterMs - this.offsetMs));
+    return this.#orderedMs;
   }
 
   /**

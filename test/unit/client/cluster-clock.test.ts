@@ -110,6 +110,19 @@ for (const skewMs of [-hourMs, hourMs]) {
       });
     }
 
+    for (const call of ["add", "addBatch"]) {
+      it(`leave items in order, if a client's first call is ${call}`, async () => {
+        const queue = Object.assign(world.add(), { skewMs, receivesTime: true }).client.queue("q");
+        await warningsDuring(() => (call === "add" ? queue.add(1) : queue.addBatch("first", [{ value: 1 }])));
+        await queue.add(2);
+        await queue.addBatch("later", [{ value: 3 }]);
+        await queue.add("delayed", { delay: "1m" });
+        const runs: unknown[] = [];
+        right.queue("q").work((value) => void runs.push(value));
+        await expectMinute(() => runs, [1, 2, 3], [1, 2, 3, "delayed"]);
+      });
+    }
+
     it("hold an id for uniqueFor", async () => {
       const add = async (): Promise<unknown> => {
         await right.queue("q").remove("a");

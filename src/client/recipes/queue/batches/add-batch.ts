@@ -17,8 +17,8 @@ import { badRequest, withoutCall } from "../../../support/call-error.ts";
 import { hasCode } from "../../../support/thrown.ts";
 import { endAfter, type TraceFields } from "../../../tasks/tracer.ts";
 import { insertionsOf, runsOf } from "../adding/insertions.ts";
-import type { NewItem } from "../adding/new-item.ts";
-import { exists, isAbsent, randomName, uniqueName } from "../layout.ts";
+import { type NewItem, newName } from "../adding/new-item.ts";
+import { exists, isAbsent, randomName } from "../layout.ts";
 import type { FullQueueContext } from "../orphans.ts";
 import type { NewBatch } from "./new-batch.ts";
 import { type BatchRecord, encodeAddedValue } from "./record.ts";
@@ -155,9 +155,10 @@ class BatchAdder {
   *#itemsFrom({ token, added }: Cursor): Generator<NewItem> {
     const { items, keys } = this.#batch;
     const batch = { batch: keys.name, token };
-    const now = this.#context.clock.now();
+    const { clock, runtime } = this.#context;
+    const now = clock.now();
     for (let index = added, item = items[index]; item !== undefined; item = items[++index]) {
-      const name = uniqueName(Math.max(item.settings.time, now));
+      const name = newName(runtime, Math.max(item.settings.time, now), item.settings.isDelayed);
       yield { json: item.json, settings: item.settings, id: name, name, batch, trace: this.#trace };
     }
   }
