@@ -114,7 +114,7 @@ export class QueueOrder {
     }
   }
 
-  /** Of the load's pause and the cluster's, the longer one stays. It is stored before the items that it holds. */
+  /** Keeps the longer of the imported pause and the existing one. It is stored before the items that it holds. */
   async #addPause(item: LoadedKey): Promise<void> {
     const { link } = internalsOf(this.#client);
     const end = item.ttlMs === undefined ? item.expires?.getTime() : link.clusterClock.now() + item.ttlMs;

@@ -86,7 +86,7 @@ export interface Transport {
    * `performance.now()`, stays open.
    */
   closeIdle?(endpoint: URL, silentSinceMs?: number): void;
-  /** Only a node in this process has one, while it is its cluster's only member. Request it anew for each call. */
+  /** Undefined unless the node runs in this process and is the only member. The result is valid for one call. */
   readCacheAt?(endpoint: URL): ReadCache | undefined;
   /** Closes the pooled connections. */
   close(): void;

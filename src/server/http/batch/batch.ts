@@ -116,7 +116,7 @@ class FrameResponse implements HttpResponse {
   end(content: string | Uint8Array = noBody, encoding: "latin1" | "utf8" = "utf8"): void {
     const body = typeof content === "string" ? Buffer.from(content, encoding) : content;
     if (body.length <= frameBodyBytesMax) return this.#writer.send({ head: this.#head, body });
-    // Of the other requests, only a read has a large response, and it is safe to repeat.
+    // Apart from transactions, only reads have large responses, and they are safe to repeat.
     if (!this.#isTransaction) return this.#writer.send({ head: `${this.#index}\n${sendAloneStatus}`, body: noBody });
     // A repeated transaction would be applied twice or, with a request id, lose its results.
     const parts: Frame[] = [];
