@@ -7,7 +7,7 @@ import { assert } from "../../base/errors/assert.ts";
 import { isParked } from "../../base/queue-format.ts";
 import { type BatchRow, loadBatches } from "../../client/inspect/batches.ts";
 import { loadPausedGroups } from "../../client/inspect/holds.ts";
-import { addPauseEnd, type GroupPause, loadGroupPauses, type TimedQueue } from "../../client/inspect/pauses.ts";
+import { addPauseEnd, type GroupPause, groupPauses, type TimedQueue } from "../../client/inspect/pauses.ts";
 import {
   addBatchIds,
   addDoneFields,
@@ -106,7 +106,7 @@ export async function listBatches(reader: Reader, named: Named, flags: Flags): P
 export async function listPauses({ client }: Reader, named: Named, flags: Flags): Promise<number> {
   const notices: string[] = [];
   async function* pages(): Pages<GroupPause> {
-    yield await loadGroupPauses(internalsOf(client).link, named, (numberFlag(flags, "limit") ?? pageSize) + 1);
+    for await (const pause of groupPauses(internalsOf(client).link, named)) yield [pause];
   }
   await printPages(flags, pauseFormat, upToLimit(pages(), flags, "paused groups", notices), notices);
   return 0;

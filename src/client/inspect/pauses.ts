@@ -30,13 +30,16 @@ export async function addPauseEnd(link: ClusterLink, queue: QueueSummary): Promi
   return { ...queue, pauseEndMs: Number.isFinite(endMs) ? endMs : undefined };
 }
 
-/** The first paused groups, in the order of their keys, which hold the ids in base64url. */
-export async function loadGroupPauses(link: ClusterLink, { prefix }: Named, limit: number): Promise<GroupPause[]> {
+/** In the order of their keys, which hold the ids in base64url. A node rejects a `limit` above 10 000. */
+export async function* groupPauses(link: ClusterLink, { prefix }: Named, limit?: number): AsyncGenerator<GroupPause> {
   const folder = prefix + pauseFolder;
   const shape = { call: "list", values: true, parse: parseItem, accept: typeWithExpiries } as const;
-  const pauses = await Array.fromAsync(new Listings(link).stream({ prefix: folder }, { limit }, shape));
-  return pauses.flatMap(({ key, expires }) => {
+  for await (const { key, expires } of new Listings(link).stream({ prefix: folder }, { limit }, shape)) {
     const group = decodeName(decodeUtf8(key)?.slice(folder.length));
-    return group === undefined ? [] : { group, endMs: expires?.getTime() ?? Number.POSITIVE_INFINITY };
-  });
+    if (group !== undefined) yield { group, endMs: expires?.getTime() ?? Number.POSITIVE_INFINITY };
+  }
+}
+
+export function loadGroupPauses(link: ClusterLink, queue: Named, limit: number): Promise<GroupPause[]> {
+  return Array.fromAsync(groupPauses(link, queue, limit));
 }

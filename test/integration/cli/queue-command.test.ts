@@ -171,6 +171,11 @@ describe("balsa queue", () => {
     expect(await reasonOf("a")).to.match(/^Group's pause, Pause \(ends in (2 h|1 h 59 min)\)$/);
     expect((await jsonOf("show", "calls", "a"))[0]).not.to.have.property("at");
     expect((await run("pauses", "calls")).out).to.match(/^acme until=-\nother until=\d\S+Z\n$/);
+    expect(linesOf(await run("pauses", "calls", "--limit", "20000"))).to.have.length(2);
+    expect(await run("pauses", "calls", "--limit", "1")).to.deep.equal({
+      ...success("acme until=-\n"),
+      err: "balsa: there are more paused groups than these 1; a higher --limit lists them\n",
+    });
     expect((await run("ls", "--prefix", "calls")).out).to.match(/ heldBack=2 pausedGroups=2 pausedUntil=\d\S+Z\n$/);
     expect(linesOf(await run("ls", "calls"))[0]).to.equal('a state=waiting group="acme" groupPaused=true value=1');
     await run("resume", "calls", "--group", "acme");
