@@ -5,7 +5,9 @@
  * It is measured in cluster time, which never decreases within a cluster. A restored key has the time of another
  * cluster. So the value holds the revision that wrote it, and a key with any other `modRevision` is no window.
  *
- * A new window starts if this one has ended, if the take has another `perMs`, or after a restore.
+ * A new window starts if this one has ended, or after a restore. Workers with different rates share it: it has the
+ * `perMs` of the last take that got an item, and ends sooner only for a take whose own rate would have allowed its items
+ * by then. So each window obeys one of the rates, and a corrected rate does not wait for a mistaken window.
  */
 
 import { rateKey } from "../../base/queue-format.ts";
@@ -15,8 +17,17 @@ import type { KeyRecord } from "../rows/record.ts";
 import type { QueueKeys } from "./keys.ts";
 import type { TakeRate } from "./take.ts";
 
+/** Below this version, a take with another `perMs` starts a new window, so workers that differ have no limit. */
+const sharedWindowClusterVersion = 20;
+
 const windowPattern = /^\{"start":(\d+),"perMs":(\d+),"taken":(\d+),"revision":(\d+)\}$/;
 const windowBytesMax = 128;
+
+interface OpenWindow {
+  readonly start: number;
+  readonly lengthMs: number;
+  readonly taken: number;
+}
 
 export class RateWindow {
   readonly #keys: QueueKeys;
@@ -24,15 +35,18 @@ export class RateWindow {
   readonly #time: number;
   readonly #revision: number;
   readonly #start: number;
+  #lengthMs: number;
   #taken: number;
 
-  constructor(keys: QueueKeys, rate: TakeRate, { time, revision }: Execution) {
-    const open = openWindowOf(keys.get(rateKey), rate, time);
+  constructor(keys: QueueKeys, rate: TakeRate, execution: Execution) {
+    const { time, revision } = execution;
+    const open = openWindowOf(keys.get(rateKey), rate, execution);
     this.#keys = keys;
     this.#rate = rate;
     this.#time = time;
     this.#revision = revision;
     this.#start = open?.start ?? time;
+    this.#lengthMs = open?.lengthMs ?? rate.perMs;
     this.#taken = open?.taken ?? 0;
   }
 
@@ -42,14 +56,15 @@ export class RateWindow {
   }
 
   get remainingMs(): number {
-    return this.#rate.perMs - (this.#time - this.#start);
+    return this.#lengthMs - (this.#time - this.#start);
   }
 
   /** Only a take of at least one item starts a window. */
   count(items: number): void {
     if (items === 0) return;
     this.#taken += items;
-    const fields = { start: this.#start, perMs: this.#rate.perMs, taken: this.#taken, revision: this.#revision };
+    this.#lengthMs = this.#rate.perMs;
+    const fields = { start: this.#start, perMs: this.#lengthMs, taken: this.#taken, revision: this.#revision };
     this.#keys.put(rateKey, bytesOfName(JSON.stringify(fields)));
   }
 }
@@ -57,10 +72,13 @@ export class RateWindow {
 function openWindowOf(
   record: KeyRecord | undefined,
   rate: TakeRate,
-  time: number,
-): { readonly start: number; readonly taken: number } | undefined {
+  { time, clusterVersion }: Execution,
+): OpenWindow | undefined {
   if (record === undefined || record.value.length > windowBytesMax) return undefined;
-  const [start = 0, perMs, taken = 0, revision] = windowPattern.exec(keyName(record.value))?.slice(1).map(Number) ?? [];
-  if (revision !== record.modRevision || perMs !== rate.perMs) return undefined;
-  return start <= time && time - start < perMs ? { start, taken } : undefined;
+  const fields = windowPattern.exec(keyName(record.value))?.slice(1).map(Number);
+  const [start = 0, storedMs = 0, taken = 0, revision] = fields ?? [];
+  if (revision !== record.modRevision) return undefined;
+  if (clusterVersion < sharedWindowClusterVersion && storedMs !== rate.perMs) return undefined;
+  const lengthMs = Math.min(storedMs, Math.max(1, Math.ceil(taken / rate.max)) * rate.perMs);
+  return start <= time && time - start < lengthMs ? { start, lengthMs, taken } : undefined;
 }

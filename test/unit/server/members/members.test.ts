@@ -242,7 +242,7 @@ describe("http: cluster", () => {
       leader: { id: "n1", httpAddr: "127.0.0.1:8091" },
       revision: 1,
       appliedIndex: 1,
-      level: 19,
+      level: 20,
     });
   });
 
