@@ -12,6 +12,7 @@ import { describeFailure } from "../../../src/client/support/thrown.ts";
 import { auto, BalsaClient } from "../../../src/index.ts";
 import { adapters } from "./adapters.ts";
 import { fillBacklogs, recipes } from "./recipes.ts";
+import { shiftClock } from "./shifted-clock.ts";
 import type { AppCommand, AppEvent, SubjectContext } from "./subject.ts";
 
 const [target = ""] = process.argv.slice(2);
@@ -21,7 +22,6 @@ const patterns = new Map<string, RegExp | undefined>();
 const warnings: string[] = [];
 const descriptors: number[] = [];
 let descriptorTimer: NodeJS.Timeout | undefined;
-let clockOffsetMs = 0;
 
 function send(event: AppEvent): void {
   process.stdout.write(`${JSON.stringify(event)}\n`);
@@ -75,16 +75,6 @@ function takeDescriptors(): void {
   }
 }
 
-/** Only this thread's clock jumps, as that of one machine would beside the other nodes. */
-function shiftDate(): void {
-  const { now } = Date;
-  Date.now = () => now() + clockOffsetMs;
-  globalThis.Date = new Proxy(Date, {
-    construct: (real, given: unknown[], type) =>
-      Reflect.construct(real, given.length === 0 ? [Date.now()] : given, type) as Date,
-  });
-}
-
 function execute(command: AppCommand): void {
   switch (command.kind) {
     case "start": {
@@ -104,14 +94,12 @@ function execute(command: AppCommand): void {
       for (const descriptor of descriptors.splice(0)) closeSync(descriptor);
       return;
     case "setClock":
-      clockOffsetMs = command.offsetMs;
-      return;
+      return shiftClock(command.offsetMs);
     case "block":
       return void Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, command.ms);
   }
 }
 
-shiftDate();
 process.removeAllListeners("warning").on("warning", onWarning);
 const alone = { name: "limits", data: target, http: "127.0.0.1:0", raft: "127.0.0.1:0" };
 const own = target.startsWith("http") ? undefined : await auto(alone);
