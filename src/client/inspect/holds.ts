@@ -26,7 +26,7 @@ export interface Limits {
   readonly groups: ReadonlyMap<string, GroupRecord | undefined>;
   /** When the pause of each paused group ends; Infinity if it has no end. */
   readonly pauseEnds: ReadonlyMap<string, number>;
-  /** The rate whose window is full; `unknown` if a window is open, and no worker has published its rate. */
+  /** The rate whose window is full; `unknown` if one is open, and the workers' rates are unknown or have another `per`. */
   readonly fullRate: Rate | "unknown" | undefined;
   /** The `StoppingRecord` of each cancelled attempt that may still run. */
   readonly stopping: readonly JsonObject[];
@@ -98,11 +98,13 @@ async function fullRateOf(
   if (revision !== record.modRevision) return undefined;
   const workers = await client.listPage({ prefix: layout.workers }, { limit: countMax, signal });
   const rates = workers.items.flatMap(({ value }) => rateOfWorker(value) ?? []);
-  if (rates.some((rate) => rate.perMs !== perMs || rate.max > Number(taken))) return undefined;
+  if (rates.some((rate) => rate.max > Number(taken))) return undefined;
   // The start is in cluster time, which no reader has. So the window's age is that of its first take.
   const { changes } = await readHistoryPage(link, { key: record.key, limit: takesMax, signal });
   const first = changes.findLast((change) => change.kind === "put" && fieldsOf(change.item)["start"] === start);
   if ((first?.ageMs ?? 0) >= Number(perMs)) return undefined;
+  // For a worker with another rate, the window may have ended sooner.
+  if (rates.some((rate) => rate.perMs !== perMs)) return "unknown";
   return rates.toSorted((a, b) => b.max - a.max)[0] ?? "unknown";
 }
 

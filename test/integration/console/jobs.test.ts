@@ -330,6 +330,8 @@ describe("the console's queues in Chromium", function () {
       await shows(rowOf("p2"), /^Group's places \(1 of 1 taken\)$/);
       await queue.addMany(["q1", "q2"].map((id) => ({ id, value: id })));
       await shows(rowOf("q2"), /^Queue's rate \(3 per 1 h\)$/);
+      const changed = queue.work(untilAborted, { ...quiet, rate: { max: 3, per: "2h" } });
+      await shows(rowOf("q2"), /^Busy workers, or the queue's rate$/).finally(() => changed.stop());
       await queue.pause();
       await button("View q2").click();
       await shows(dialog(), /^Pause$/);
